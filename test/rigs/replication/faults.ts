@@ -114,6 +114,16 @@ const failDisk = (role: MachineRole): Fault => ({
   },
 });
 
+/** A frozen file system lets every write to a copy's file wait, without an error. */
+const hangDisk = (role: MachineRole): Fault => ({
+  name: `hang-disk-${role}`,
+  async inject({ [role]: machine }) {
+    await machine.sh(`fsfreeze --freeze ${volumesDirectory}`);
+    // A reboot has thawed it already.
+    return () => machine.sh(`fsfreeze --unfreeze ${volumesDirectory} || touch -c ${volumesDirectory}`);
+  },
+});
+
 const pairs = roles.flatMap((one, index) => roles.slice(index + 1).map((other) => [one, other] as const));
 const cuts = machineRoles.map(cut);
 const kills = [...machineRoles.map(kill), killServer];
@@ -129,6 +139,6 @@ export const faultKinds: readonly (readonly Fault[])[] = [
   roles.map(isolate),
   [...machineRoles.map(pause), pauseServer],
   machineRoles.map(fillDisk),
-  machineRoles.map(failDisk),
+  [...machineRoles.map(failDisk), ...machineRoles.map(hangDisk)],
   [...kills, together('kill-all', kills)],
 ];

@@ -34,6 +34,10 @@ const shutDown: Action = (cluster) =>
   cluster.setConditions('a', [{ type: 'Ready', status: 'False', message: 'node is shutting down' }]);
 const evict: Action = ({ client }) =>
   client.delete(pods, { namespace: 'default', name: 'db-0' }, { gracePeriodSeconds: 30 });
+const hangDisk =
+  (name: string): Action =>
+  (cluster) =>
+    cluster.report(name, { isDiskHung: true });
 const cordon =
   (name: string, unschedulable = true): Action =>
   (cluster) =>
@@ -56,6 +60,10 @@ const situations: [string, Action[], string][] = [
   ["the standby's word and unanswered probes", [loseLink, ignoreProbes], 'Failover to b'],
   ['a primary that answers again', [ignoreProbes, loseLink, ({ silent }) => silent.clear()], 'none'],
   ["the standby's word and a late Lease", [loseLink, stopDaemon], 'Failover to b'],
+  ['a disk that hangs', [hangDisk('a')], 'Failover to b'],
+  ['a disk that answers again', [hangDisk('a'), (cluster) => cluster.report('a', {})], 'none'],
+  ["the standby's disk that hangs", [hangDisk('b')], 'none'],
+  ['two disks that hang', [hangDisk('a'), hangDisk('b')], 'none'],
   ['a stopped balsad', [stopDaemon, stayAway], 'none'],
   ['an eviction from a silent node', [stayAway, evict], 'Failover to b'],
   [

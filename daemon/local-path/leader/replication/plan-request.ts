@@ -55,6 +55,9 @@ function whyPrimaryIsLost({ volume, record, view, doesPrimaryAnswer }: RequestFa
   if (isOutOfService(node)) return 'is out of service';
   if (isAgreedDown(node)) return 'is unreachable';
 
+  const hungCopies = record.copies.filter((copy) => reportOf(volume, copy).isDiskHung);
+  if (hungCopies.length === 1 && hungCopies[0]?.node === record.primary) return 'has a disk that hangs';
+
   const hasStoppedReporting = findCondition(node.status?.conditions, 'Ready')?.status === 'Unknown';
   const pods = view.podsOf(volume);
   const isEvicted = pods.length > 0 && pods.every((pod) => isTerminating(pod) || !pod.spec.nodeName);

@@ -1,12 +1,15 @@
 // Drives the DRBD device of one copy. It decides nothing: the arbiter says which step is safe.
 
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdir, readFile } from 'node:fs/promises';
 import { createServer, isIPv6 } from 'node:net';
 import { argv } from '../../../lib/argv.ts';
 import { errorMessage } from '../../../lib/errors.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import { hasPeer } from '../../rules/replication/device-state.ts';
 import type { Addresses } from './addresses.ts';
+import { type DiskQueue, readDiskQueues } from './disk-queues.ts';
 import { guardPort, releasePort } from './firewall.ts';
 import { registerWithHelper, unregisterFromHelper } from './host-helper.ts';
 import { growLoopDevices, releaseLoopDevices, withLoopDevice } from './loop-device.ts';
@@ -30,6 +33,8 @@ const minors = { first: 500_000, count: 500_000 };
 
 /** For `drbdmeta set-gi`, which leaves the empty fields as they are. Unlike `invalidate`, it keeps a copy usable. */
 const fullSyncFlag = '::::::::1';
+
+const diskIdleWait = { intervalMs: 100, timeoutMs: 5000 };
 
 const endpoint = (address: string, port: number): string =>
   isIPv6(address) ? `ipv6:[${address}]:${port}` : `ipv4:${address}:${port}`;
@@ -63,6 +68,10 @@ export class DrbdDevice {
   async status(): Promise<DeviceStatus | undefined> {
     const minor = await this.#findMinor();
     return minor === undefined ? undefined : readStatus(minor);
+  }
+
+  diskQueues(): DiskQueue[] {
+    return readDiskQueues(this.#copyId);
   }
 
   async path(): Promise<string> {
@@ -133,6 +142,13 @@ export class DrbdDevice {
     if (ends.length > 0) await this.#drbdsetup(argv`disconnect ${ends} --force`);
   }
 
+  /** Keeps the connection, but makes DRBD's own next attempt fail, by a secret that the peer does not have. */
+  async preventReconnection(): Promise<void> {
+    const ends = await this.#endpoints();
+    if (ends.length > 0)
+      await this.#drbdsetup(argv`net-options ${ends} --shared-secret=${randomBytes(16).toString('hex')}`);
+  }
+
   /** Without its peer, a device becomes the primary only by force, whatever the state of its disk. */
   async promote({ force }: { readonly force: boolean }): Promise<void> {
     await this.#drbdsetup(argv`primary ${await this.#minor()} ${force ? argv`--force` : []}`);
@@ -156,6 +172,10 @@ export class DrbdDevice {
     const status = await this.status();
     if (status?.state.role !== 'Primary') return;
     await this.disconnect();
+    // The kernel panics if a disk completes a request that a forced detach has given up.
+    const isDiskIdle = (): boolean => this.diskQueues().every(({ pending }) => pending === 0);
+    if (!(await pollUntil(isDiskIdle, { ...diskIdleWait, signal: this.#signal })))
+      throw new Error("the copy's disk still has requests to complete");
     await this.#drbdsetup(argv`detach ${await this.#minor()} --force`);
     await this.resumeWrites();
   }

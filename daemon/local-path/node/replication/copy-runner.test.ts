@@ -6,8 +6,9 @@ import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { eventually } from '../../../lib/testing/eventually.ts';
 import { overdueAnnotation } from '../../rules/replication/departure.ts';
 import type { DeviceState } from '../../rules/replication/device-state.ts';
+import { misplacedCopyAnnotation } from '../../rules/replication/misplaced-copy.ts';
 import { type Copy, type Replication, replicationOf, withReplication } from '../../rules/replication/record.ts';
-import { reportOf } from '../../rules/replication/report.ts';
+import { copyReportPrefix, reportOf } from '../../rules/replication/report.ts';
 import { localPathObject } from '../../rules/volume.ts';
 import { recordedDirectories } from '../disk/directories.ts';
 import { PodFreezes } from '../reading/pod-freezes.ts';
@@ -62,6 +63,7 @@ async function startNode(ageDays = 0) {
       resumeWrites: call('resumeWrites', () => set({ isSuspended: false })),
       promote: call('promote', () => set({ role: 'Primary' })),
       demote: call('demote', () => set({ role: 'Secondary' })),
+      preventReconnection: call('preventReconnection'),
       verify: call('verify', () => Object.assign(host, { verifiedPercent: 0 })),
     },
     isMounted: async () => host.isMounted,
@@ -82,6 +84,11 @@ async function startNode(ageDays = 0) {
   );
   const changeRecord = async (change: Partial<Replication>) =>
     client.update(persistentvolumes, withReplication(await read(), { ...record, ...change }));
+
+  const annotate = (key: string, value: object) => {
+    const annotations = { [key]: JSON.stringify(value) };
+    return client.patch(persistentvolumes, { name: 'pvc-1' }, { metadata: { annotations } }, { type: 'merge' });
+  };
 
   // Unlike the API, the fake's status subresource drops annotations.
   const patch: FakeClient['patch'] = (resource, key, body) => {
@@ -116,7 +123,7 @@ async function startNode(ageDays = 0) {
     }
     return calls.filter((name) => name !== 'report');
   }
-  return { host, set, calls, worker, gate: runner.gate, read, changeRecord, advance };
+  return { host, set, calls, worker, gate: runner.gate, read, changeRecord, annotate, advance };
 }
 
 t.test('a connected primary is left alone, and reported once', async (t) => {
@@ -190,6 +197,46 @@ for (const isInterrupted of [false, true])
     if (isInterrupted) set(cutOff);
     t.notOk((await advance()).includes('verify'));
     t.equal(reportOf(await read(), copyOf('a')).verified?.differingBytes, isInterrupted ? undefined : 8192);
+  });
+
+t.test('a difference counts before the comparison has ended, and DRBD may not reconnect by itself', async (t) => {
+  const { host, advance, read } = await startNode();
+  host.verifiedPercent = 10;
+  t.same(await advance(), ['preventReconnection']);
+  t.equal(reportOf(await read(), copyOf('a')).verified?.differingBytes, 8192);
+});
+
+t.test('copies that differ do not meet after both nodes have restarted', async (t) => {
+  const { host, advance, changeRecord, annotate, read } = await startNode();
+  host.device = { ...attached, connection: 'StandAlone' };
+  await changeRecord({ copies: ['a', 'b'].map((node) => ({ ...copyOf(node), state: 'Unconfirmed' })) });
+  await annotate(copyReportPrefix + copyOf('b').id, { verified: { at: '2027-01-01T00:00:00Z', differingBytes: 1 } });
+  t.same(await advance(), []);
+  t.equal(reportOf(await read(), copyOf('a')).problem, undefined, 'no connection was tried');
+});
+
+t.test('a primary lets a misplaced copy go only once the leader has a place for the next', async (t) => {
+  const { set, advance, annotate } = await startNode();
+  const misplaced = { id: copyOf('b').id, claim: 'wal', node: 'c' };
+  await annotate(misplacedCopyAnnotation, misplaced);
+  t.same(await advance(), []);
+  await annotate(misplacedCopyAnnotation, { ...misplaced, isMoving: true });
+  t.same(await advance(1), ['disconnect']);
+  set({ ...cutOff, connection: 'StandAlone' });
+  t.same(await advance(), ['record', 'resumeWrites']);
+});
+
+for (const state of ['Current', 'Syncing'] as const)
+  t.test(`the report tells whether a restarted copy was current: ${state}`, async (t) => {
+    const { host, advance, changeRecord, read } = await startNode();
+    host.device = undefined;
+    await changeRecord({ primary: 'b', copies: [{ ...copyOf('a'), state }, copyOf('b')] });
+    const report = await eventually('the copy is attached', async () => {
+      await advance(1);
+      const latest = reportOf(await read(), copyOf('a'));
+      return latest.device && latest;
+    });
+    t.equal(report.wasCurrent, state === 'Current' || undefined);
   });
 
 t.test('a primary grows without its outdated copy only once that copy is overdue', async (t) => {

@@ -3,15 +3,19 @@
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { type DeviceStep, nextStep } from '../../rules/replication/arbiter.ts';
+import { hasPeer } from '../../rules/replication/device-state.ts';
 import { doCopiesDiffer } from '../../rules/replication/differences.ts';
+import { misplacedCopyOf } from '../../rules/replication/misplaced-copy.ts';
 import { type Copy, type FormerCopy, peerOf, type Replication } from '../../rules/replication/record.ts';
 import { type CopyReport, reportOf } from '../../rules/replication/report.ts';
 import { isDisputed, withoutDeletedCopy } from '../../rules/replication/transitions.ts';
 import { localPathOf } from '../../rules/volume.ts';
 import { keepSize } from '../disk/growth.ts';
 import { reserve } from '../disk/xfs-image.ts';
+import { hasDiskFailed, isDiskFailureReported, isServing, wasCurrentUntilRestart } from './copy-facts.ts';
 import { canGrowDevice, needsGrowth, peerImageBytes } from './copy-growth.ts';
 import { canCreate, createCopy, deleteCopy, linkCopy, recordCopy } from './copy-lifecycle.ts';
+import { HungDiskWatch, hungDiskProblem } from './hung-disk-watch.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Findings, NodeContext } from './node-context.ts';
 import { PeerExpectation } from './peer-expectation.ts';
@@ -27,20 +31,6 @@ const mayNotLast = ['attach', 'connect', 'connectAsOutdated', 'mount', 'growDevi
 const never = Number.POSITIVE_INFINITY;
 const pollMs = { users: 500, growth: 1000, progress: 10_000, disk: 15_000 };
 
-const isServing = ({ record, own, status }: Findings): boolean =>
-  record.primary === own.node &&
-  own.state === 'Current' &&
-  !isDisputed(record) &&
-  status?.state.role === 'Primary' &&
-  status.state.disk === 'UpToDate' &&
-  !status.state.isSuspended;
-
-const isDiskFailureReported = ({ volume, own }: Findings): boolean => reportOf(volume, own).hasDiskFailed === true;
-
-/** A copy without a device goes by its last report. */
-const hasDiskFailed = (findings: Findings): boolean =>
-  findings.status === undefined ? isDiskFailureReported(findings) : findings.status.state.disk === 'Diskless';
-
 /** `advance` and `retire` return the milliseconds until they are due again, unless something happens before. */
 export class CopyRunner {
   readonly copy: LocalCopy;
@@ -53,6 +43,7 @@ export class CopyRunner {
   readonly #expectation = new PeerExpectation();
   readonly #pacing = new StepPacing();
   readonly #stalls = new StallWatch();
+  readonly #disk = new HungDiskWatch();
   /** A call on the volume's file system. It waits while the device is suspended, so the loop must never wait for it. */
   #task: string | undefined;
   #failure: { readonly step: string; readonly message: string } | undefined;
@@ -87,6 +78,12 @@ export class CopyRunner {
     const { client, nodeName, logger } = this.#context;
     const { copy } = this;
     this.#isDown = false;
+    // Before anything that would wait for that disk.
+    if (this.#disk.isHung && !reportOf(volume, own).isDiskHung) {
+      await writeReport(client, volume, own, { ...reportOf(volume, own), isDiskHung: true, problem: hungDiskProblem });
+      return 0;
+    }
+
     const disk = await copy.files.read();
     const isInUse = record.request === undefined || (await this.isInUse());
     const status = await copy.device.status();
@@ -96,11 +93,12 @@ export class CopyRunner {
     const isPeerExpected = this.#expectation.isExpected;
     this.#last = { findings, isPeerExpected };
 
+    const doDiffer = doCopiesDiffer(volume, record);
     const observation = {
       decisionsOnDisk: disk?.decisions,
       device: status?.state,
       isInUse,
-      isPeerExpected: isPeerExpected && !doCopiesDiffer(volume, record),
+      isPeerExpected: isPeerExpected && !doDiffer && !misplacedCopyOf(volume, record)?.isMoving,
     };
     const step = nextStep(record, nodeName, observation);
     if (step.action === 'write') {
@@ -118,7 +116,8 @@ export class CopyRunner {
       return 0;
     }
 
-    const waitMs = step.action === 'wait' ? await this.#maintain(findings) : await this.#take(step.action, findings);
+    const isWaiting = step.action === 'wait' || (step.action === 'connect' && doDiffer && own.state === 'Unconfirmed');
+    const waitMs = isWaiting ? await this.#maintain(findings) : await this.#take(step.action, findings);
     if (waitMs === 0) return 0;
     // Pods need not wait for a connection that cannot be made.
     if (step.action === 'connect' && isServing(findings)) await this.#serve(findings);
@@ -173,15 +172,20 @@ export class CopyRunner {
     if (this.#last === undefined) return false;
     const { findings, isPeerExpected } = this.#last;
     const { disk, status } = findings;
+    const reported = reportOf(findings.volume, findings.own);
+    const latest = status && (await this.copy.device.status());
+    this.#stalls.observe(latest);
+    this.#disk.observe(latest?.requests.onDiskOrPeer ? await this.copy.device.diskQueues() : []);
+    if (this.#disk.isHung !== (reported.isDiskHung ?? false)) return true;
+
     if (disk === undefined || performance.now() - this.#diskCheckedAt > pollMs.disk) {
       this.#diskCheckedAt = performance.now();
       if ((await this.copy.files.read())?.decisions !== disk?.decisions) return true;
     }
-    const latest = status && (await this.copy.device.status());
-    this.#stalls.observe(latest);
     if (status === undefined) return false;
     if (JSON.stringify(latest?.state) !== JSON.stringify(status.state)) return true;
-    if (this.#stalls.isStalled !== (reportOf(findings.volume, findings.own).isStalled ?? false)) return true;
+    if (this.#stalls.isStalled !== (reported.isStalled ?? false)) return true;
+    if (latest?.verifiedPercent !== undefined && latest.outOfSyncBytes > 0 && status.outOfSyncBytes === 0) return true;
 
     if (this.#expectation.wantsProbe) this.#expectation.onProbe(await this.#link.isPeerListening(findings));
     this.#isLinkStale = status.state.connection !== 'StandAlone' && (await this.#link.isStale(findings));
@@ -228,7 +232,7 @@ export class CopyRunner {
 
   /** What is left to do while the arbiter waits. */
   async #maintain(findings: Findings): Promise<number> {
-    const { record, disk, status } = findings;
+    const { volume, record, disk, status } = findings;
     const { files, device } = this.copy;
     if (disk === undefined || status === undefined || isDisputed(record)) return never;
     if (isServing(findings)) {
@@ -237,7 +241,8 @@ export class CopyRunner {
     }
 
     // To the arbiter, this is a connection that has broken.
-    if (this.#isLinkStale) {
+    const dropsPeer = isServing(findings) && hasPeer(status.state) && misplacedCopyOf(volume, record)?.isMoving;
+    if (this.#isLinkStale || dropsPeer) {
       this.#isLinkStale = false;
       return this.#attempt('disconnect', () => device.disconnect());
     }
@@ -260,6 +265,8 @@ export class CopyRunner {
   async #maintainPrimary(findings: Findings): Promise<number | undefined> {
     const { nodeName, signal } = this.#context;
     const { volume } = findings;
+    if (doCopiesDiffer(volume, findings.record) && !this.#link.isLastConnection)
+      return this.#attempt('preventReconnection', () => this.#link.preventReconnection(findings));
     if (await canGrowDevice(findings)) return this.#attempt('growDevice', () => this.copy.device.grow());
 
     const local = localPathOf(volume);
@@ -290,17 +297,20 @@ export class CopyRunner {
   async #reportOn(findings: Findings): Promise<CopyReport> {
     const { own, disk, status } = findings;
     const isLost = disk === undefined && own.state !== 'Seed' && own.state !== 'New';
+    const problem = this.#disk.isHung ? hungDiskProblem : this.problem;
     return {
       device: status?.state,
       decisionsOnDisk: disk?.decisions,
       isInconsistent: disk && status === undefined ? await this.copy.files.isInconsistent() : undefined,
       isStalled: this.#stalls.isStalled || undefined,
+      isDiskHung: this.#disk.isHung || undefined,
+      wasCurrent: wasCurrentUntilRestart(findings) || undefined,
       hasDiskFailed: hasDiskFailed(findings) || undefined,
       // The primary grows the device on this figure, so the kernel must know the length too.
       imageBytes: disk && (this.#attachedBytes || disk.imageBytes),
       syncedPercent: status?.syncedPercent && Math.floor(status.syncedPercent),
       verified: this.#verifications.resultOf(findings),
-      problem: isLost ? `${this.copy.files.directory} is missing or cannot be read: check its disk` : this.problem,
+      problem: isLost ? `${this.copy.files.directory} is missing or cannot be read: check its disk` : problem,
     };
   }
 

@@ -13,6 +13,7 @@ export class PeerLink {
   readonly #context: NodeContext;
   /** The addresses that the device is known to use, as JSON. */
   #checked: string | undefined;
+  #isLastConnection = false;
 
   constructor(context: NodeContext) {
     this.#context = context;
@@ -28,8 +29,19 @@ export class PeerLink {
     if (secret === '') throw new Error(`the Secret ${key.namespace}/${key.name} is empty`);
 
     const addresses = await this.#addressesTo(peer.node);
+    this.#isLastConnection = false;
     await copy.device.connect({ addresses, port, secret, discardsOwnData });
     this.#checked = JSON.stringify(addresses);
+  }
+
+  get isLastConnection(): boolean {
+    return this.#isLastConnection;
+  }
+
+  /** DRBD would otherwise reconnect by itself, and resync, while balsad is stopped or reaches no server. */
+  async preventReconnection({ copy }: Findings): Promise<void> {
+    await copy.device.preventReconnection();
+    this.#isLastConnection = true;
   }
 
   /** Whether the device uses other addresses than it should, as after WireGuard was turned on. */

@@ -40,14 +40,22 @@ export class Verifications {
     });
   }
 
-  /** A comparison that has lost its connection has no result. One that an earlier balsad has started counts. */
+  /**
+   * A difference counts as soon as it is found, because a resync would overwrite it. Without one, a comparison that
+   * has lost its connection has no result. A comparison that an earlier balsad has started counts.
+   */
   observe(findings: Findings): void {
     const { own, peer, status } = findings;
     if (peer?.state !== 'Current') this.#results.delete(own.id);
-    if (status === undefined || !isInSync(findings)) this.#running.delete(own.id);
-    else if (status.verifiedPercent !== undefined) this.#running.add(own.id);
-    else if (this.#running.delete(own.id))
-      this.#results.set(own.id, { at: new Date(this.#now()).toISOString(), differingBytes: status.outOfSyncBytes });
+    if (status === undefined || !isInSync(findings)) return void this.#running.delete(own.id);
+
+    const result = { at: new Date(this.#now()).toISOString(), differingBytes: status.outOfSyncBytes };
+    if (status.verifiedPercent === undefined) {
+      if (this.#running.delete(own.id)) this.#results.set(own.id, result);
+      return;
+    }
+    this.#running.add(own.id);
+    if (result.differingBytes > 0 && !this.#results.get(own.id)?.differingBytes) this.#results.set(own.id, result);
   }
 
   /** A result ends with its pair of copies. A difference also ends with a resync, and the copies are then compared again. */

@@ -40,7 +40,7 @@ function obstacleOf(copy: Copy, report: CopyReport, node: Node | null | undefine
 
   const isCreated = copy.state !== 'Seed' && copy.state !== 'New';
   const isUnreadable = isCreated && report.device === undefined && report.problem !== undefined;
-  return isUnreadable || report.device?.disk === 'Diskless' ? 'DiskFailed' : undefined;
+  return isUnreadable || report.isDiskHung || report.device?.disk === 'Diskless' ? 'DiskFailed' : undefined;
 }
 
 export function observeCopy(volume: PersistentVolume, copy: Copy, nodeNamed: NodeLookup): ObservedCopy {

@@ -88,6 +88,25 @@ t.test('a wait is explained, and the way out that loses nothing comes first', as
     for (const record of [alone, restarted]) t.notMatch(say(record, { a }), 'balsactl');
 });
 
+t.test('after a power cut of the site, the advice says what the survivor lacks', async (t) => {
+  t.match(say(both, { a: 'down', b: 'withoutDaemon' }), /start balsad on b and bring a back, and the volume goes on/);
+  const restarted = { a: 'Current', b: 'Unconfirmed' };
+  const survivor = deviceWith({ disk: 'Consistent', connection: 'StandAlone' });
+  t.match(
+    say(restarted, { a: 'down' }, { b: { ...survivor, wasCurrent: true } }),
+    /^Waiting.*use-copy data -n default --node b, which loses no write, unless the disk of b had failed/,
+  );
+  t.match(say(restarted, { a: 'down' }, { b: survivor }), /--node b, which loses every write that only a has$/);
+});
+
+t.test('a hung disk and restarted copies that differ are named', async (t) => {
+  const hung = { isDiskHung: true, problem: 'no answer' };
+  t.match(say(both, {}, { a: hung }), /^Paused: the copy on b has every write/);
+  t.match(say({ a: 'Current', b: 'Outdated' }, {}, { b: hung }), /^Degraded.*b cannot use its copy.*repair the fault/);
+  const differing = { verified: { at: '2027-01-01T00:00:00Z', differingBytes: 4096 } };
+  t.match(say({ a: 'Unconfirmed', b: 'Unconfirmed' }, {}, { a: differing }), /^Waiting.*copies differ.*use-copy/);
+});
+
 t.test('each copy has one line, whatever its node reports', async (t) => {
   const reports = {
     a: { ...deviceWith({ connection: 'Syncing' }), syncedPercent: 99.9 },

@@ -12,6 +12,7 @@ import {
 } from './copy-health.ts';
 import { doCopiesDiffer, lastComparisonOf } from './differences.ts';
 import { whyGrowthWaits } from './growth-obstacle.ts';
+import { type MisplacedCopy, misplacedCopyOf } from './misplaced-copy.ts';
 import { type FormerCopy, type Replication, replicationAnnotation, replicationOf } from './record.ts';
 import { adviceIfReleased } from './released.ts';
 import type { CopyReport } from './report.ts';
@@ -64,6 +65,7 @@ interface Situation {
   readonly primary: ObservedCopy;
   readonly standby: ObservedCopy | undefined;
   readonly copies: readonly ObservedCopy[];
+  readonly misplaced: MisplacedCopy | undefined;
 }
 
 type Rule = (situation: Situation) => Verdict | false | undefined;
@@ -90,6 +92,10 @@ const noCurrentCopy: Rule = ({ record, claim, copies }) => {
 
   const message = 'no copy is known to be up to date until both have been compared';
   const awaited = copies.find(({ obstacle }) => obstacle !== undefined);
+  if (awaited === undefined && (lastVerification(copies)?.differingBytes ?? 0) > 0) {
+    const overwrite = 'both nodes have restarted, and the copies differ in blocks that a resync would overwrite';
+    return { state: 'Waiting', message: overwrite, next: adviceForDifferences(claim) };
+  }
   if (awaited === undefined) return { state: 'Paused', message, next: portAdvice(record) };
 
   const other = copies.find((copy) => copy !== awaited);
@@ -153,6 +159,17 @@ const oneCopy: Rule = ({ primary, standby }) =>
     next: "Balsa adds the second once another node can hold it; the claim's events say what is missing",
   };
 
+const misplacedStandby: Rule = ({ standby, misplaced }) =>
+  misplaced && {
+    state: 'Degraded',
+    message: `its pod cannot fail over, because its second copy is on ${standby?.node}, and that of the claim ${misplaced.claim} is on ${misplaced.node}`,
+    next: misplaced.isMoving
+      ? `Balsa is replacing the copy by one on ${misplaced.node}`
+      : "Balsa brings the copies together once one of the two nodes can hold all; the claim's events say what is missing",
+  };
+
+const movingStandby: Rule = (situation) => situation.misplaced?.isMoving && misplacedStandby(situation);
+
 const standbyAway: Rule = ({ standby }) =>
   standby?.obstacle && {
     state: 'Degraded',
@@ -209,7 +226,7 @@ const nodeNotReady: Rule = ({ copies }) => {
 /** The first rule that applies decides. */
 const rules: readonly Rule[] = [
   ...[disputed, noCurrentCopy, silentDaemon, currentCopiesAway, stalledCopy, changingPrimary, suspendedWriter],
-  ...[oneCopy, differences, standbyAway, standbyBehind, notConfirmed, nodeNotReady],
+  ...[oneCopy, differences, movingStandby, standbyAway, standbyBehind, notConfirmed, nodeNotReady, misplacedStandby],
 ];
 
 function verdictOn(situation: Situation): Verdict {
@@ -253,7 +270,7 @@ export function replicationHealth(volume: PersistentVolume, nodeNamed: NodeLooku
   const standby = observed.find((copy) => copy !== primary);
   const copies = standby ? [primary, standby] : [primary];
   const verifiedAt = standby && lastVerification(copies)?.at;
-  const verdict = verdictOn({ record, claim, primary, standby, copies });
+  const verdict = verdictOn({ record, claim, primary, standby, copies, misplaced: misplacedCopyOf(volume, record) });
   const needsDecision = verdict.state === 'Waiting' ? !copies.some(mayPass) : doCopiesDiffer(volume, record);
   const growth = whyGrowthWaits(volume, nodeNamed);
   return {

@@ -23,13 +23,17 @@ export interface CopyReport {
   readonly isInconsistent?: boolean | undefined;
   /** A read or a write has been open for a minute, although the device is not suspended. */
   readonly isStalled?: true | undefined;
+  /** The disk has requests, and has completed none for some time. The leader then requests a failover. */
+  readonly isDiskHung?: true | undefined;
+  /** The copy was current until its machine restarted. It lacks a write only if its disk had just failed. */
+  readonly wasCurrent?: true | undefined;
   /** The disk has failed, and has not been attached since. It cannot note that itself. */
   readonly hasDiskFailed?: true | undefined;
   /** The length of the copy's image file. The primary grows the volume once both files have grown. */
   readonly imageBytes?: number | undefined;
   /** The progress of a resync, from 0 to 100. */
   readonly syncedPercent?: number | undefined;
-  /** The last complete comparison of the two copies. */
+  /** The last comparison of the two copies that has ended, or has found a difference. */
   readonly verified?: { readonly at: string; readonly differingBytes: number } | undefined;
   /** Why the node's last step failed. */
   readonly problem?: string | undefined;
@@ -50,6 +54,8 @@ const fieldChecks: Readonly<Record<keyof CopyReport, (value: unknown) => boolean
   decisionsOnDisk: (count) => Number.isSafeInteger(count) && isAmount(count),
   isInconsistent: (value) => typeof value === 'boolean',
   isStalled: (value) => value === true,
+  isDiskHung: (value) => value === true,
+  wasCurrent: (value) => value === true,
   hasDiskFailed: (value) => value === true,
   imageBytes: isAmount,
   syncedPercent: (percent) => isAmount(percent) && (percent as number) <= 100,

@@ -1,6 +1,7 @@
 // The advice for a replicated volume that waits. A command that can lose data stands last, in the sentence that names the loss.
 import { shellWord } from '../../../lib/shell-quote.ts';
 import type { ObservedCopy } from './copy-health.ts';
+import { isLeftBehind } from './transitions.ts';
 
 export function repairStep({ node, obstacle }: ObservedCopy): string {
   if (obstacle === 'DaemonSilent') return `start balsad on ${node}`;
@@ -15,8 +16,13 @@ const isUsable = ({ state, obstacle, report }: ObservedCopy): boolean =>
 const useCopyCommand = (claim: string, node: string): string => `balsactl volume use-copy ${claim} --node ${node}`;
 
 function lastResort(claim: string, awaited: ObservedCopy, other: ObservedCopy | undefined): string {
-  if (other !== undefined && isUsable(other))
-    return `run ${useCopyCommand(claim, shellWord(other.node))}, which loses every write that only ${awaited.node} has`;
+  if (other !== undefined && isUsable(other)) {
+    const wasCurrent = other.state === 'Unconfirmed' && other.report.wasCurrent && !other.mustCheckIn;
+    const loss = wasCurrent
+      ? `no write, unless the disk of ${other.node} had failed just before its restart`
+      : `every write that only ${awaited.node} has`;
+    return `run ${useCopyCommand(claim, shellWord(other.node))}, which loses ${loss}`;
+  }
 
   const subject = awaited.obstacle === 'DiskFailed' ? claim : `--from-node ${shellWord(awaited.node)} --to <node>`;
   return `run balsactl volume restore ${subject}, which loses what was written since the last backup`;
@@ -27,7 +33,10 @@ export const mayPass = ({ obstacle, report }: ObservedCopy): boolean =>
   obstacle === 'Silent' || obstacle === 'DaemonSilent' || (obstacle === 'DiskFailed' && report.problem === undefined);
 
 export function adviceWhileAwaiting(claim: string, awaited: ObservedCopy, other: ObservedCopy | undefined): string {
-  const repair = `${repairStep(awaited)}, and the volume goes on with every write`;
+  // A copy whose machine has restarted cannot go on without the other, unless that is outdated.
+  const needsBoth = other?.obstacle !== undefined && !isLeftBehind(other);
+  const steps = needsBoth ? `${repairStep(awaited)} and ${repairStep(other)}` : repairStep(awaited);
+  const repair = `${steps}, and the volume goes on with every write`;
   if (mayPass(awaited) || (other && mayPass(other))) return `${repair}; if that fails, ask again in a minute`;
 
   const condition = awaited.obstacle === 'DiskFailed' ? 'its copy is lost for good' : 'it is off and lost for good';
