@@ -3,8 +3,9 @@ import type { NodeFields } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, secrets } from '../../../apimachinery/types/resources.ts';
 import { replicationAtRemovalOf, volumesOn } from '../../control-api/stranded.ts';
 import { lookupIn } from '../../rules/replication/copy-health.ts';
-import { overdueAnnotation } from '../../rules/replication/departure.ts';
+import { overdueAnnotation, whyVolumeNeedsNode } from '../../rules/replication/departure.ts';
 import { replicationHealth } from '../../rules/replication/health.ts';
+import { misplacedCopyOf } from '../../rules/replication/misplaced-copy.ts';
 import {
   type CopyState,
   replicatedVolumesAnnotation,
@@ -51,6 +52,59 @@ t.test("a pod's volumes share their second node, each with its own port and Secr
   await cluster.client.delete(secrets, secretOf('data', data));
   await cluster.report('b', { problem: 'no Secret' });
   t.equal((await cluster.all(secrets)).length, 2, 'a deleted Secret is made again');
+});
+
+/** The pod's claims have their second copies on b and c. Returns what is said about each claim. */
+async function startApart(t: Test, cluster: ReplicatingCluster, podFields = {}) {
+  cluster.seedVolume('data', { a: 'Current', b: 'Current' });
+  cluster.seedVolume('wal', { a: 'Current', c: 'Current' });
+  cluster.seedPod(['data', 'wal'], { nodeName: 'a', ...podFields });
+  t.teardown(() => cluster.stop());
+  await cluster.start();
+  return async (name: string) => {
+    const [volume, all] = [await cluster.get(persistentvolumes, name), await cluster.all(nodes)];
+    const nodeNamed = (node) => all.find(({ metadata }) => metadata.name === node);
+    return {
+      misplaced: misplacedCopyOf(volume, replicationOf(volume)),
+      health: replicationHealth(volume, nodeNamed),
+      obstacle: whyVolumeNeedsNode(volume, 'a', nodeNamed),
+    };
+  };
+}
+
+t.test("a pod's claims with different standbys are named, and brought together", async (t) => {
+  const cluster = new ReplicatingCluster();
+  const about = await startApart(t, cluster);
+  t.equal((await about('data')).misplaced, undefined);
+  t.match(await about('wal'), {
+    misplaced: { node: 'b', isMoving: true },
+    health: { state: 'Degraded', message: /cannot fail over.*is on c, and that of the claim data is on b/ },
+    obstacle: /moving to b/,
+  });
+  t.same(await secondNodes(cluster), ['b', 'c'], 'only the primary may give a current copy up');
+
+  await cluster.transition('a', 'outdatePeer', 'wal');
+  t.same(await secondNodes(cluster), ['b', 'b']);
+  t.match((await cluster.record('wal')).formerCopies, [{ node: 'c', fate: 'Keep' }]);
+  t.equal((await about('wal')).misplaced, undefined);
+});
+
+t.test('different standbys meet on the node that has room, and stay while neither has', async (t) => {
+  const full = (name) => ({ annotations: freeSpace(name, 0) });
+  const cluster = new ReplicatingCluster({ a: {}, b: full('b'), c: full('c') });
+  const about = await startApart(t, cluster);
+  t.match(await about('wal'), { misplaced: { isMoving: false }, obstacle: undefined });
+  t.match(cluster.events.join(), /FailoverLimited.*different nodes.*node b has too little free space/);
+
+  await cluster.patchNode('c', { metadata: { annotations: freeSpace('c', 100) } });
+  await cluster.advance(20);
+  t.match((await about('data')).misplaced, { node: 'c', isMoving: true });
+  t.equal((await about('wal')).misplaced, undefined);
+});
+
+t.test('the copies of a pod that may run on no other node stay apart', async (t) => {
+  const about = await startApart(t, new ReplicatingCluster(), { nodeSelector: { 'kubernetes.io/hostname': 'a' } });
+  for (const name of ['data', 'wal']) t.equal((await about(name)).misplaced, undefined);
 });
 
 t.test('while their pod is being replaced, volumes still share their second node', async (t) => {

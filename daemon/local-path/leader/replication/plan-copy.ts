@@ -10,6 +10,7 @@ import { operationOf } from '../../rules/operation.ts';
 import { type ClusterView, siblingsOf } from '../../rules/replication/cluster-view.ts';
 import { doCopiesDiffer } from '../../rules/replication/differences.ts';
 import { lastingTaintsOf, whyPodAvoids } from '../../rules/replication/following-pods.ts';
+import { misplacedCopyOf } from '../../rules/replication/misplaced-copy.ts';
 import { describeRefusals, isNodeUp, isOutOfService, whyNodeTakesNoCopy } from '../../rules/replication/placement.ts';
 import { replicationPorts } from '../../rules/replication/ports.ts';
 import { type Copy, copyOn, peerOf, type Replication, replicationOf } from '../../rules/replication/record.ts';
@@ -22,6 +23,7 @@ import { classDirectoryOf, localPathRootOf } from '../../rules/volume.ts';
 export const copyNeeds = {
   noCopy: { afterMs: 0, text: 'the volume has one copy' },
   nodeGivenUp: { afterMs: 0, text: "the other copy's node is deleted or out of service" },
+  misplaced: { afterMs: 0, text: "it has the copies of the pod's other claims" },
   /** A disk may be mounted a little after its node has started. */
   filesGone: { afterMs: 30_000, text: "the other copy's files are gone" },
   /** A node that returns needs only the changed blocks. */
@@ -31,12 +33,15 @@ export type CopyNeed = keyof typeof copyNeeds;
 
 const zoneLabel = 'topology.kubernetes.io/zone';
 
-export function copyNeedOf(volume: PersistentVolume, record: Replication, view: ClusterView): CopyNeed | undefined {
+function hasSource(volume: PersistentVolume, record: Replication, view: ClusterView): boolean {
   // While the primary is away, an outdated copy may be all that is left.
-  const hasSource = ['Seed', 'Current'].includes(copyOn(record, record.primary)?.state ?? '');
-  if (!hasSource || !isNodeUp(view.node(record.primary))) return undefined;
+  const isCurrent = ['Seed', 'Current'].includes(copyOn(record, record.primary)?.state ?? '');
   // The commit of an operation begins a new record.
-  if ((operationOf(volume)?.type ?? 'Backup') !== 'Backup') return undefined;
+  return isCurrent && isNodeUp(view.node(record.primary)) && (operationOf(volume)?.type ?? 'Backup') === 'Backup';
+}
+
+export function copyNeedOf(volume: PersistentVolume, record: Replication, view: ClusterView): CopyNeed | undefined {
+  if (!hasSource(volume, record, view)) return undefined;
 
   const peer = peerOf(record, record.primary);
   if (peer === undefined) return 'noCopy';
@@ -45,6 +50,7 @@ export function copyNeedOf(volume: PersistentVolume, record: Replication, view: 
   if (node === undefined || isOutOfService(node)) return 'nodeGivenUp';
   // A new copy would end the warning, and with it the user's choice.
   if (doCopiesDiffer(volume, record)) return undefined;
+  if (misplacedCopyOf(volume, record)?.isMoving) return 'misplaced';
 
   const hasReported = isNodeUp(node) && volume.metadata.annotations?.[copyReportPrefix + peer.id] !== undefined;
   const hasNoFiles = hasReported && reportOf(volume, peer).decisionsOnDisk === undefined;
@@ -59,6 +65,8 @@ export interface CopyFacts {
   /** All volumes, freshly read: a cache may lack the copy that was placed last. */
   readonly volumes: readonly PersistentVolume[];
   readonly view: ClusterView;
+  /** The only node that is wanted. */
+  readonly onlyNode?: string | undefined;
 }
 
 export interface CopyPlace {
@@ -103,7 +111,8 @@ function preferred(nodes: readonly Node[], preferences: readonly ((node: Node) =
 }
 
 /** Returns the place for the new copy, or why there is none. */
-export function placeCopy({ volume, record, need, storageClass, volumes, view }: CopyFacts): CopyPlace | string {
+export function placeCopy(facts: CopyFacts): CopyPlace | string {
+  const { volume, record, need, storageClass, volumes, view, onlyNode } = facts;
   const pods = view.podsOf(volume);
   const placed = volumes.flatMap(placedCopiesOf);
   const leaving = peerOf(record, record.primary)?.node;
@@ -143,7 +152,9 @@ export function placeCopy({ volume, record, need, storageClass, volumes, view }:
     (node) =>
       keyOf(node) !== record.primary && !isOutOfService(node) && (keyOf(node) !== leaving || need === 'filesGone'),
   );
-  const wanted = preferred(others, [hasSibling, (node) => whyPodsAvoid(node) === undefined]);
+  const wanted = onlyNode
+    ? others.filter((node) => keyOf(node) === onlyNode)
+    : preferred(others, [hasSibling, (node) => whyPodsAvoid(node) === undefined]);
   const usable = wanted.filter((node) => whyNotOn(node) === undefined).sort((a, b) => room(b) - room(a));
   const zone = view.node(record.primary)?.metadata.labels?.[zoneLabel];
   const [node] = preferred(usable, [
@@ -163,4 +174,14 @@ export function placeCopy({ volume, record, need, storageClass, volumes, view }:
     port: freePort([record.primary, keyOf(node)], placed)!,
     caveat: whyPodsAvoid(node),
   };
+}
+
+/** Why the second copy cannot be replaced by a new one on `onlyNode` now. */
+export function whyCopyCannotMove(facts: CopyFacts): string | undefined {
+  const { volume, record, view } = facts;
+  const claim = `claim ${volume.spec.claimRef?.name}`;
+  if (!hasSource(volume, record, view)) return `${claim} is busy, or its primary copy is not available`;
+  if (doCopiesDiffer(volume, record)) return `the copies of ${claim} differ`;
+  const place = placeCopy(facts);
+  return typeof place === 'string' ? place : undefined;
 }

@@ -22,6 +22,7 @@ import { operationOf } from '../../rules/operation.ts';
 import { failed, withOperation } from '../../rules/operation-writes.ts';
 import type { ClusterView } from '../../rules/replication/cluster-view.ts';
 import { overdueAnnotation, secondCopyId } from '../../rules/replication/departure.ts';
+import { misplacedCopyAnnotation, misplacedCopyOf } from '../../rules/replication/misplaced-copy.ts';
 import {
   isReplicated,
   peerOf,
@@ -33,8 +34,9 @@ import { reportOf } from '../../rules/replication/report.ts';
 import { withNewCopy } from '../../rules/replication/transitions.ts';
 import { localPathOf } from '../../rules/volume.ts';
 import { syncPairSecret } from './pair-secret.ts';
-import { type CopyNeed, copyNeedOf, copyNeeds, placeCopy } from './plan-copy.ts';
+import { type CopyNeed, copyNeedOf, copyNeeds, placeCopy, whyCopyCannotMove } from './plan-copy.ts';
 import { hasStandbyLostPrimary, planRequest } from './plan-request.ts';
+import { planStandby } from './plan-standby.ts';
 import type { PrimaryProbes } from './primary-probes.ts';
 import { replaceIfTakenOver } from './replace-pods.ts';
 import { repointed, withoutStaleReports } from './repoint.ts';
@@ -80,6 +82,7 @@ export class VolumeSync {
       if (await this.#updateRequest(volume, record)) return;
       await this.#replacePods(volume, record);
       if (await this.#endBackupForSwitch(volume, record)) return;
+      if (await this.#markMisplaced(volume, record)) return;
       if (await this.#addCopyIfDue(volume, record)) return;
       await this.#pointClaimAtVolume(volume);
     }
@@ -158,12 +161,27 @@ export class VolumeSync {
     return this.#write(volume, withOperation(volume, failed(operation, error)));
   }
 
+  async #markMisplaced(volume: PersistentVolume, record: Replication): Promise<boolean> {
+    const { informers, view, recheck } = this.#context;
+    const plan = planStandby(volume, record, view, (member, onlyNode) => {
+      const storageClass = informers.informer(storageclasses).lister.get(classOf(member.volume));
+      const volumes = informers.informer(persistentvolumes).lister.list();
+      return whyCopyCannotMove({ ...member, need: 'misplaced', storageClass, volumes, view, onlyNode });
+    });
+    if (plan?.obstacle !== undefined) {
+      const message = `The pod cannot fail over, because its claims have their second copies on different nodes`;
+      this.#warn(volume, 'FailoverLimited', `${message}, and ${plan.obstacle}`);
+      recheck(fitRecheckMs);
+    }
+    return this.#annotate(volume, misplacedCopyAnnotation, plan && JSON.stringify(plan.misplaced));
+  }
+
   async #addCopyIfDue(volume: PersistentVolume, record: Replication): Promise<boolean> {
     const { view, placing, clock, recheck } = this.#context;
     const need = copyNeedOf(volume, record, view);
     const state = `${need}/${peerOf(record, record.primary)?.id}`;
     if (state !== this.#copyNeed.state) this.#copyNeed = { state, since: clock.elapsed() };
-    if (need === undefined) return this.#markOverdue(volume, undefined);
+    if (need === undefined) return this.#annotate(volume, overdueAnnotation, undefined);
 
     const leftMs = this.#copyNeed.since + copyNeeds[need].afterMs - clock.elapsed();
     if (leftMs <= 0) return placing.run(() => this.#addCopy(volume, record, need));
@@ -174,15 +192,16 @@ export class VolumeSync {
   async #addCopy(volume: PersistentVolume, record: Replication, need: CopyNeed): Promise<boolean> {
     const { client, informers, view, recheck, survivesServerLoss } = this.#context;
     const storageClass = informers.informer(storageclasses).lister.get(classOf(volume));
+    const onlyNode = need === 'misplaced' ? misplacedCopyOf(volume, record)?.node : undefined;
     const placeAmong = (volumes: readonly PersistentVolume[]) =>
-      placeCopy({ volume, record, need, storageClass, volumes, view });
+      placeCopy({ volume, record, need, storageClass, volumes, view, onlyNode });
     // The cache is enough to tell that there is still no place.
     let place = placeAmong(informers.informer(persistentvolumes).lister.list());
     if (typeof place !== 'string') place = placeAmong((await client.list(persistentvolumes)).items);
     if (typeof place === 'string') {
       this.#warn(volume, 'NotProtected', `No node can take a second copy: ${place}`);
       recheck(fitRecheckMs);
-      return this.#markOverdue(volume, secondCopyId(record));
+      return this.#annotate(volume, overdueAnnotation, secondCopyId(record));
     }
 
     const { node, path, port, caveat } = place;
@@ -197,10 +216,10 @@ export class VolumeSync {
     return true;
   }
 
-  async #markOverdue(volume: PersistentVolume, copyId: string | undefined): Promise<boolean> {
-    const { [overdueAnnotation]: marked, ...others } = volume.metadata.annotations ?? {};
-    if (marked === copyId) return false;
-    const annotations = copyId === undefined ? others : { ...others, [overdueAnnotation]: copyId };
+  async #annotate(volume: PersistentVolume, key: string, value: string | undefined): Promise<boolean> {
+    const { [key]: old, ...others } = volume.metadata.annotations ?? {};
+    if (old === value) return false;
+    const annotations = value === undefined ? others : { ...others, [key]: value };
     return this.#write(volume, { ...volume, metadata: { ...volume.metadata, annotations } });
   }
 

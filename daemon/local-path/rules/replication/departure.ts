@@ -6,6 +6,7 @@ import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { operationOf } from '../operation.ts';
 import { describeCopy, isCurrent, type NodeLookup, observeCopy } from './copy-health.ts';
 import { doCopiesDiffer } from './differences.ts';
+import { misplacedCopyOf } from './misplaced-copy.ts';
 import { isNodeUp } from './placement.ts';
 import { copyOn, peerOf, type Replication, replicationOf } from './record.ts';
 import { isDisputed } from './transitions.ts';
@@ -20,6 +21,9 @@ export const isSecondCopyOverdue = ({ metadata }: PersistentVolume, record: Repl
 
 function whyNoSwitch(volume: PersistentVolume, record: Replication, nodeNamed: NodeLookup): string | undefined {
   const peer = peerOf(record, record.primary);
+  const misplaced = misplacedCopyOf(volume, record);
+  if (misplaced?.isMoving)
+    return `its other copy is moving to ${misplaced.node}, where the pod's other claims have theirs`;
   if (peer?.state === 'Current') {
     const node = nodeNamed(peer.node) ?? undefined;
     if (!isNodeUp(node)) return `its other copy is on ${peer.node}, which is not Ready`;
