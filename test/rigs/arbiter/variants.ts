@@ -1,17 +1,12 @@
 // Arbiters with one rule taken out. The check must fail on each.
 import { nextStep } from '../../../daemon/local-path/rules/replication/arbiter.ts';
-import { copyOn } from '../../../daemon/local-path/rules/replication/record.ts';
 import type { Arbiter } from './world.ts';
 
 export const variants = {
   'resumes-unasked': (record, node, seen) =>
     seen.device?.isSuspended ? { action: 'resumeWrites' } : nextStep(record, node, seen),
 
-  'trusts-restarted-copy'(record, node, seen) {
-    if (seen.device === undefined && copyOn(record, node)?.state === 'Current') return { action: 'attach' };
-    const device = seen.device?.disk === 'Consistent' ? ({ ...seen.device, disk: 'UpToDate' } as const) : seen.device;
-    return nextStep(record, node, { ...seen, device });
-  },
+  'trusts-restarted-copy': (record, node, seen) => nextStep(record, node, { ...seen, hasStoppedCleanly: true }),
 
   'trusts-unfinished-resync'(record, node, seen) {
     if (seen.device?.connection !== 'Syncing') return nextStep(record, node, seen);

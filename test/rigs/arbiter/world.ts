@@ -23,6 +23,8 @@ export interface World extends drbd.Pair {
   snapshot: Replication | undefined;
   wasRestored: boolean;
   decisionsOnDisk: [number | undefined, number | undefined];
+  /** On each disk, like the count of decisions. */
+  hasStoppedCleanly: [boolean, boolean];
   daemons: [Daemon, Daemon];
   /** A write whose sender has given up or died. It may still be committed, as by a new Raft leader. */
   lateWrite: Replication | undefined;
@@ -45,6 +47,7 @@ export const newWorld = (): World => ({
   snapshot: undefined,
   wasRestored: false,
   decisionsOnDisk: [undefined, undefined],
+  hasStoppedCleanly: [false, false],
   daemons: [{}, {}],
   lateWrite: undefined,
 });
@@ -57,6 +60,7 @@ export function after(world: World, move: Move): World {
     disks: [{ ...disks[0] }, { ...disks[1] }],
     daemons: [...world.daemons],
     decisionsOnDisk: [...world.decisionsOnDisk],
+    hasStoppedCleanly: [...world.hasStoppedCleanly],
   };
   move.apply(next);
   return next;
@@ -80,7 +84,7 @@ export function keyOf(world: World): string {
   for (const side of sides) {
     const { read, isStale, planned, sent } = world.daemons[side];
     values.push(...Object.values(world.devices[side] ?? {}), ...Object.values(world.disks[side]));
-    values.push(world.decisionsOnDisk[side] === undefined, isStale, planned);
+    values.push(world.decisionsOnDisk[side] === undefined, world.hasStoppedCleanly[side], isStale, planned);
     addRecord(read);
     addRecord(sent);
   }
@@ -98,12 +102,17 @@ function commit(world: World, record: Replication): void {
   }
 }
 
+function connect(world: World, side: Side, discardsOwnData: boolean): void {
+  world.hasStoppedCleanly[side] = false;
+  drbd.connect(world, side, discardsOwnData);
+}
+
 const deviceSteps: Record<DeviceStep, (world: World, side: Side) => void> = {
   create: (world, side) => (world.decisionsOnDisk[side] = 0),
   saveDecisions: (world, side) => (world.decisionsOnDisk[side]! += 1),
   attach: drbd.attach,
-  connect: (world, side) => drbd.connect(world, side, false),
-  connectAsOutdated: (world, side) => drbd.connect(world, side, true),
+  connect: (world, side) => connect(world, side, false),
+  connectAsOutdated: (world, side) => connect(world, side, true),
   disconnect: (world, side) => drbd.losePeer(world, side, 'StandAlone'),
   promote: (world, side) => drbd.promote(world, side, false),
   promoteAlone: (world, side) => drbd.promote(world, side, true),
@@ -127,11 +136,14 @@ function possibleSteps(world: World, side: Side, arbiter: Arbiter): Map<string, 
   const record = world.daemons[side].read ?? world.record;
   const [decisionsOnDisk, device] = [world.decisionsOnDisk[side], world.devices[side]];
   const steps = new Map<string, Step>();
-  for (const isInUse of [true, false])
-    for (const isPeerExpected of [true, false]) {
-      const step = arbiter(record, nodes[side], { decisionsOnDisk, device, isInUse, isPeerExpected });
-      steps.set(nameOf(step), step);
-    }
+  // A node believes its note of a clean stop only until the next decision of either node.
+  for (const hasStoppedCleanly of new Set([world.hasStoppedCleanly[side], false]))
+    for (const isInUse of [true, false])
+      for (const isPeerExpected of [true, false]) {
+        const seen = { decisionsOnDisk, device, hasStoppedCleanly, isInUse, isPeerExpected };
+        const step = arbiter(record, nodes[side], seen);
+        steps.set(nameOf(step), step);
+      }
   return steps;
 }
 
@@ -169,7 +181,7 @@ function* kernelMoves(world: World, side: Side): Generator<Move> {
   if (device.disk !== 'Diskless') yield fault('loses its disk', (next) => drbd.failDisk(next, side));
 }
 
-function* crashes({ daemons }: World, side: Side): Generator<Move> {
+function* crashes({ daemons, devices }: World, side: Side): Generator<Move> {
   const restartDaemon = (next: World): void => {
     next.lateWrite = next.daemons[side].sent ?? next.lateWrite;
     next.daemons[side] = {};
@@ -180,6 +192,13 @@ function* crashes({ daemons }: World, side: Side): Generator<Move> {
     restartDaemon(next);
     drbd.removeDevice(next, side);
   });
+  if (devices[side]?.disk === 'UpToDate')
+    yield fault('shuts down', (next) => {
+      restartDaemon(next);
+      drbd.losePeer(next, side, 'StandAlone');
+      drbd.removeDevice(next, side);
+      next.hasStoppedCleanly[side] = true;
+    });
 }
 
 /** Any leader, however ill-informed, may ask for anything. */
@@ -198,6 +217,7 @@ function* leaderMoves({ record, devices }: World, side: Side): Generator<Move> {
     commit(next, { ...rebuilt, formerCopies: [] });
     next.disks[side] = drbd.emptyDisk();
     next.decisionsOnDisk[side] = undefined;
+    next.hasStoppedCleanly[side] = false;
     next.daemons[side] = {};
     // An earlier snapshot names the former copy, which this model no longer has.
     next.snapshot = undefined;

@@ -1,4 +1,4 @@
-// The files of one copy of a replicated volume: .balsa-images/<volume>.<copy ID>/{replica,metadata,decisions-<count>,mount/}.
+// The files of one copy of a replicated volume: .balsa-images/<volume>.<copy ID>/{replica,metadata,decisions-<count>,stopped-<count>,mount/}.
 import { constants } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { refuseMountsBelow } from '../../../host/mount-table.ts';
@@ -11,6 +11,12 @@ import { createImageFile, reserve, unmountImage } from '../disk/xfs-image.ts';
 
 /** The count is the name of an empty file, because a rename needs no free block: a full disk must not stop a failover. */
 const decisionsPrefix = 'decisions-';
+
+/**
+ * The note of a clean stop, with the sum of both nodes' decisions at that time. The sum exposes an old note, which a
+ * restored disk brings back, and which a release before 0.6.0 does not delete.
+ */
+const stoppedPrefix = 'stopped-';
 
 /** These say that the copy is not there, or that its disk has failed. A timeout or a lack of memory says neither. */
 const unreadableCodes = ['ENOENT', 'ENOTDIR', 'EIO', 'EUCLEAN', 'EBADMSG', 'Unknown system error -117'];
@@ -25,6 +31,13 @@ const superblock = { flagsOffset: 56, consistentFlag: 1 };
 export interface CopyOnDisk {
   readonly decisions: number;
   readonly imageBytes: number;
+  /** The count in the note of a clean stop. */
+  readonly stoppedAt: number | undefined;
+}
+
+function countIn(names: readonly string[], prefix: string): number | undefined {
+  const name = names.find((one) => one.startsWith(prefix) && /^\d+$/.test(one.slice(prefix.length)));
+  return name === undefined ? undefined : Number(name.slice(prefix.length));
 }
 
 export class CopyFiles {
@@ -55,10 +68,11 @@ export class CopyFiles {
   /** Undefined if the copy is not whole, or cannot be read. Rejects if the disk is slow. */
   async read(): Promise<CopyOnDisk | undefined> {
     try {
-      const name = await this.#decisionsName();
-      if (name === undefined) return undefined;
+      const names = await this.#names();
+      const decisions = countIn(names, decisionsPrefix);
+      if (decisions === undefined) return undefined;
       const { size } = await this.#files.stat(this.dataFile);
-      return { decisions: Number(name.slice(decisionsPrefix.length)), imageBytes: size };
+      return { decisions, imageBytes: size, stoppedAt: countIn(names, stoppedPrefix) };
     } catch (error) {
       return ifUnreadable(error);
     }
@@ -82,6 +96,21 @@ export class CopyFiles {
 
     await this.#files.sync(this.directory);
     await this.#files.appendFile(file, '', { mode: 0o600 });
+    await this.#files.sync(this.directory);
+  }
+
+  /** For a copy that has no device any more. */
+  async noteCleanStop(decisions: number): Promise<void> {
+    await this.forgetCleanStop();
+    await this.sync();
+    await this.#files.appendFile(join(this.directory, stoppedPrefix + decisions), '', { mode: 0o600 });
+    await this.#files.sync(this.directory);
+  }
+
+  /** Must succeed before the copy connects again. */
+  async forgetCleanStop(): Promise<void> {
+    const count = countIn(await this.#names(), stoppedPrefix);
+    if (count !== undefined) await this.#files.unlink(join(this.directory, stoppedPrefix + count));
     await this.#files.sync(this.directory);
   }
 
@@ -159,8 +188,13 @@ export class CopyFiles {
     return imageIn(join(imagesName, basename(this.directory))).files;
   }
 
+  #names(): Promise<string[]> {
+    return this.#files.readdir(this.directory, 'latin1');
+  }
+
   async #decisionsName(): Promise<string | undefined> {
-    return (await this.#files.readdir(this.directory, 'latin1')).find((name) => /^decisions-\d+$/.test(name));
+    const count = countIn(await this.#names(), decisionsPrefix);
+    return count === undefined ? undefined : decisionsPrefix + count;
   }
 }
 

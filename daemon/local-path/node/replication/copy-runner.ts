@@ -6,7 +6,13 @@ import { type DeviceStep, nextStep } from '../../rules/replication/arbiter.ts';
 import { hasPeer } from '../../rules/replication/device-state.ts';
 import { doCopiesDiffer } from '../../rules/replication/differences.ts';
 import { misplacedCopyOf } from '../../rules/replication/misplaced-copy.ts';
-import { type Copy, type FormerCopy, peerOf, type Replication } from '../../rules/replication/record.ts';
+import {
+  type Copy,
+  type FormerCopy,
+  peerOf,
+  type Replication,
+  sumOfDecisions,
+} from '../../rules/replication/record.ts';
 import { type CopyReport, reportOf } from '../../rules/replication/report.ts';
 import { isDisputed, withoutDeletedCopy } from '../../rules/replication/transitions.ts';
 import { localPathOf } from '../../rules/volume.ts';
@@ -97,6 +103,7 @@ export class CopyRunner {
     const observation = {
       decisionsOnDisk: disk?.decisions,
       device: status?.state,
+      hasStoppedCleanly: disk?.stoppedAt === sumOfDecisions(record),
       isInUse,
       isPeerExpected: isPeerExpected && !doDiffer && !misplacedCopyOf(volume, record)?.isMoving,
     };
@@ -175,7 +182,7 @@ export class CopyRunner {
     const reported = reportOf(findings.volume, findings.own);
     const latest = status && (await this.copy.device.status());
     this.#stalls.observe(latest);
-    this.#disk.observe(latest?.requests.onDiskOrPeer ? await this.copy.device.diskQueues() : []);
+    this.#disk.observe(latest?.requests.onDiskOrPeer ? this.copy.device.diskQueues() : []);
     if (this.#disk.isHung !== (reported.isDiskHung ?? false)) return true;
 
     if (disk === undefined || performance.now() - this.#diskCheckedAt > pollMs.disk) {

@@ -29,6 +29,7 @@ export class PeerLink {
     if (secret === '') throw new Error(`the Secret ${key.namespace}/${key.name} is empty`);
 
     const addresses = await this.#addressesTo(peer.node);
+    await copy.files.forgetCleanStop();
     this.#isLastConnection = false;
     await copy.device.connect({ addresses, port, secret, discardsOwnData });
     this.#checked = JSON.stringify(addresses);

@@ -122,8 +122,14 @@ export class ReplicatedVolumes {
     // If the other node goes meanwhile, a loop lets the pods' last writes go on. Without a server it cannot.
     const isOver = (): boolean => haveStopped || loops().some(({ problem }) => problem !== undefined);
     await pollUntil(isOver, { intervalMs: mountPollMs });
+    const stopping = loops();
     await this.stop();
-    await stopCopiesAtShutdown(dataDir, logger, podsStopped);
+    await stopCopiesAtShutdown(
+      dataDir,
+      logger,
+      podsStopped,
+      stopping.flatMap(({ record }) => record ?? []),
+    );
   }
 
   /** The devices stay as they are. */

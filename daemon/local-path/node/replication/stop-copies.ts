@@ -3,6 +3,7 @@
 import type { Logger } from '../../../lib/logger.ts';
 import { every } from '../../../lib/periodic.ts';
 import { signalProcess, waitForExit } from '../../../lib/processes.ts';
+import { type Replication, sumOfDecisions } from '../../rules/replication/record.ts';
 import { recordedDirectories } from '../disk/directories.ts';
 import { isModuleLoaded } from '../drbd/status.ts';
 import { copiesBeside } from './copy-files.ts';
@@ -14,11 +15,15 @@ const suspensionCheckMs = 1000;
 /**
  * Runs `stopPods` while balsad is stopped, and then removes the node's devices. Nothing would resume a volume that has
  * lost its peer, so its users are killed instead of being waited for.
+ *
+ * A copy whose disk is still up to date after it has disconnected has every write that the volume can acknowledge before
+ * the next decision. With its record in `records`, it gets a note of that clean stop, and can later go on without the other.
  */
 export async function stopCopiesAfter<T>(
   dataDir: string,
   logger: Logger,
   stopPods: (copies: readonly LocalCopy[]) => Promise<T>,
+  records: readonly Replication[] = [],
 ): Promise<T> {
   if (!isModuleLoaded()) return stopPods([]);
 
@@ -28,8 +33,17 @@ export async function stopCopiesAfter<T>(
     copies.push(...(found ?? []).map((files) => new LocalCopy(files, logger)));
   }
 
+  const upToDate = new Set<LocalCopy>();
+  const disconnect = async (copy: LocalCopy): Promise<void> => {
+    if ((await copy.device.status()) === undefined) return;
+    await copy.device.disconnect();
+    const { disk, connection } = (await copy.device.status())?.state ?? {};
+    if (disk === 'UpToDate' && connection === 'StandAlone') upToDate.add(copy);
+  };
   const cutOffIfSuspended = async (copy: LocalCopy): Promise<void> => {
-    if ((await copy.device.status())?.state.isSuspended) await copy.cutOff();
+    if (!(await copy.device.status())?.state.isSuspended) return;
+    await disconnect(copy);
+    await copy.cutOff();
   };
   const watch = every(suspensionCheckMs, { logger }, async () => {
     for (const copy of copies)
@@ -42,12 +56,25 @@ export async function stopCopiesAfter<T>(
   } finally {
     await watch.stop();
   }
-  for (const copy of copies) await copy.remove();
+  for (const copy of copies) {
+    await disconnect(copy);
+    await copy.remove();
+    const record = records.find((one) => one.copies.some(({ id }) => id === copy.files.id));
+    if (record === undefined || !upToDate.has(copy)) continue;
+    await copy.files
+      .noteCleanStop(sumOfDecisions(record))
+      .catch((err: unknown) => logger.warn({ err }, 'cannot note the clean stop of a replicated volume'));
+  }
   return result;
 }
 
 /** Waits for `podsStopped`, and ends the volumes' other processes as the host's shutdown would a moment later. */
-export function stopCopiesAtShutdown(dataDir: string, logger: Logger, podsStopped: Promise<void>): Promise<unknown> {
+export function stopCopiesAtShutdown(
+  dataDir: string,
+  logger: Logger,
+  podsStopped: Promise<void>,
+  records: readonly Replication[],
+): Promise<unknown> {
   const endProcesses = async (copy: LocalCopy): Promise<void> => {
     await podsStopped;
     for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
@@ -56,7 +83,7 @@ export function stopCopiesAtShutdown(dataDir: string, logger: Logger, podsStoppe
       await waitForExit(pids, exitTimeoutMs);
     }
   };
-  return stopCopiesAfter(dataDir, logger, (copies) => Promise.all(copies.map(endProcesses)));
+  return stopCopiesAfter(dataDir, logger, (copies) => Promise.all(copies.map(endProcesses)), records);
 }
 
 /** Deletes all copies that this node has of a volume. The caller has read the volume's own order to delete it. */

@@ -7,7 +7,7 @@ import { backoffMs } from '../../../lib/backoff.ts';
 import { sleepUnlessAborted } from '../../../lib/bounded-wait.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { every } from '../../../lib/periodic.ts';
-import { copyOn, isReplicated, replicationOf } from '../../rules/replication/record.ts';
+import { copyOn, isReplicated, type Replication, replicationOf } from '../../rules/replication/record.ts';
 import { hasDeleteRequest, localPathOf } from '../../rules/volume.ts';
 import { isAbsent } from '../disk/guard.ts';
 import { CopyFiles } from './copy-files.ts';
@@ -46,9 +46,13 @@ export class VolumeLoop {
     return this.#problem;
   }
 
-  /** By the record that the last round has read. */
+  /** As the last round has read it. */
+  get record(): Replication | undefined {
+    return this.#volume && replicationOf(this.#volume);
+  }
+
   get isPrimary(): boolean {
-    return (this.#volume && replicationOf(this.#volume))?.primary === this.#context.nodeName;
+    return this.record?.primary === this.#context.nodeName;
   }
 
   /** The pods that have the volume on this node. */

@@ -29,6 +29,15 @@ await t.test('a copy that has restarted does not take over', async (t) => {
     t.has(nextStep(failingOver, 'b', seen(2, device)), { transition: 'doubtOwnCopy' });
 });
 
+await t.test('a copy that has stopped cleanly takes over when it is asked, unless its disk fails', async (t) => {
+  const stepOf = (record, device) => nextStep(record, 'b', { ...seen(2, device), hasStoppedCleanly: true });
+  const attached = { ...alone, role: 'Secondary', disk: 'Consistent' };
+  t.same(stepOf(failingOver, undefined), { action: 'attach' });
+  t.same(stepOf({ copies, primary: 'a' }, attached), { action: 'wait' });
+  t.has(stepOf(failingOver, attached), { transition: 'outdatePeer' });
+  t.has(stepOf(failingOver, { ...attached, disk: 'Diskless' }), { transition: 'doubtOwnCopy' });
+});
+
 await t.test('a store from before a failover does not resume the former primary', async (t) => {
   const restored = afterTransition(afterStoreRestore(failingOver), 'a', 'checkIn');
   const unaware = { ...alone, connection: 'Connected', peerRole: 'Secondary', peerDisk: 'UpToDate' };

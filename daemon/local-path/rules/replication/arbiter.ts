@@ -10,6 +10,8 @@ export interface Observation {
   readonly decisionsOnDisk: number | undefined;
   /** Undefined while the kernel has no device for the copy. */
   readonly device: DeviceState | undefined;
+  /** The copy's disk was up to date after its last connection had ended, and its node has noted that on the disk. */
+  readonly hasStoppedCleanly: boolean;
   /** Whether a pod or a job has the volume. This and the next are hints: no invariant depends on them. */
   readonly isInUse: boolean;
   /** Whether a connection to the peer is worth trying, or waiting for. */
@@ -94,9 +96,10 @@ function asOneOfTwoCurrentCopies(situation: Situation, device: DeviceState): Ste
 }
 
 function asCurrentCopy(situation: Situation, device: DeviceState): Step {
-  const { peer } = situation;
+  const { peer, hasStoppedCleanly } = situation;
   if (isLeftBehind(peer)) return asOnlyCurrentCopy(situation, device);
-  if (device.disk !== 'UpToDate') return write(situation, 'doubtOwnCopy') ?? wait;
+  const isTrusted = device.disk === 'UpToDate' || (device.disk === 'Consistent' && hasStoppedCleanly);
+  if (!isTrusted) return write(situation, 'doubtOwnCopy') ?? wait;
   if (peer?.state === 'Syncing') return asSyncSource(situation, device);
   return peer?.state === 'Current' ? asOneOfTwoCurrentCopies(situation, device) : goOnAlone(situation, device);
 }
@@ -111,10 +114,14 @@ function asUnconfirmedCopy(situation: Situation, device: DeviceState): Step {
   return (isCompared && device.disk === 'UpToDate' ? write(situation, 'confirmOwnCopy') : undefined) ?? wait;
 }
 
-/** DRBD does not suspend writes when a disk fails, and a restart forgets that failure. So either costs a copy its trust. */
+/**
+ * DRBD does not suspend writes when a disk fails, and a power cut forgets that failure. So either costs a copy its
+ * trust. Only a clean stop proves that the disk had not failed.
+ */
 function withoutDisk(situation: Situation): Step {
-  const { device, decisionsOnDisk } = situation;
-  const doubt = write(situation, 'doubtOwnCopy');
+  const { own, device, decisionsOnDisk, hasStoppedCleanly } = situation;
+  const isTrusted = own.state === 'Current' && device === undefined && hasStoppedCleanly;
+  const doubt = isTrusted ? undefined : write(situation, 'doubtOwnCopy');
   if (doubt !== undefined) return doubt;
   if (device !== undefined) return step('abandon');
   return decisionsOnDisk === undefined ? wait : step('attach');

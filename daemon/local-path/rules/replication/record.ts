@@ -70,6 +70,10 @@ export const copyOn = ({ copies }: Replication, node: string): Copy | undefined 
 export const peerOf = ({ copies }: Replication, node: string): Copy | undefined =>
   copies.find((copy) => copy.node !== node);
 
+/** It grows each time that a copy is outdated, invited or confirmed. */
+export const sumOfDecisions = ({ copies }: Replication): number =>
+  copies.reduce((sum, { decisions }) => sum + decisions, 0);
+
 /** The record of a volume that has just got its files. */
 export const seededAt = (location: CopyLocation): Replication => ({
   copies: [{ ...location, state: 'Seed', decisions: 0 }],
