@@ -87,6 +87,12 @@ export class UmlMachine extends Machine {
     await this.#running?.ended;
   }
 
+  /** Shuts the machine down in order, which needs systemd. */
+  async powerOff(): Promise<void> {
+    await this.sh('systemctl poweroff');
+    await this.#running?.ended;
+  }
+
   /** Stops the kernel's process, or lets it go on, as a hypervisor pauses a virtual machine. */
   setPaused(isPaused: boolean): void {
     const childOf = (pid: number | undefined) =>

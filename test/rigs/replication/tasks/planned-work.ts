@@ -1,6 +1,7 @@
 // Drains and growth at awkward moments.
 import assert from 'node:assert/strict';
-import { volumeOf } from '../../../harness/volumes.ts';
+import { claim, deploymentWithClaim, volumeOf } from '../../../harness/volumes.ts';
+import { partition } from '../faults.ts';
 import { type StorageMachine, volumesDirectory } from '../machine.ts';
 import { type App, capacityOf, claimFields } from './app.ts';
 import { disconnectAll } from './recoveries.ts';
@@ -56,8 +57,13 @@ async function differingCopies(app: App): Promise<void> {
   const differs = async () => /the copies differed/.test((await app.health())[0]!.message);
   await retry('the comparison has ended', differs, 2000);
 
-  // The pod's other claim shows how long a resync takes.
-  await standby.sh(disconnectAll);
+  // While no server answers, only DRBD reacts to a broken link. The pod's other claim shows how long a resync takes.
+  await server.kill();
+  const reconnect = await partition('primary', 'standby').inject({ site: app.site, primary, standby });
+  await primary.sh('while grep -q cs:Connected /proc/drbd; do sleep 1; done');
+  await reconnect();
+  await primary.sh('while grep -qE "cs:(WF|Sync|Net|Unconnected)" /proc/drbd; do sleep 1; done');
+  await server.start(app.site.options.timeoutMs);
   await app.write('after the break');
   await app.reaches('Protected', app.claims.slice(1));
   await app.write('later');
@@ -69,8 +75,40 @@ async function differingCopies(app: App): Promise<void> {
   await app.expect('later');
 }
 
+/** The pod gets a third claim, which was made while its standby was cordoned. */
+async function differentStandbys(app: App): Promise<void> {
+  const { server, retry } = app.site;
+  const { primary, standby } = await app.protectedPair();
+  await server.kubectl(['cordon', standby.name]);
+  await server.apply(claim('third', claimFields), deploymentWithClaim('third', { prefers: primary }));
+  await app.run('echo third > file; sync file .', 'third');
+  await app.reaches('Protected', ['third']);
+  await server.kubectl(['delete', 'deployment', 'third']);
+  await server.kubectl(['uncordon', standby.name]);
+
+  const additions = {
+    volumes: { name: 'third', persistentVolumeClaim: { claimName: 'third' } },
+    'containers/0/volumeMounts': { name: 'third', mountPath: '/third' },
+  };
+  const patch = Object.entries(additions).map(([list, value]) => {
+    return { op: 'add', path: `/spec/template/spec/${list}/-`, value };
+  });
+  await server.kubectl(['patch', 'deployment', app.name, '--type=json', '-p', JSON.stringify(patch)]);
+  const haveOneStandby = async () => {
+    const all = await app.reaches('Protected', [...app.claims, 'third']);
+    return new Set(all.map(({ copies }) => copies[1]?.node)).size === 1;
+  };
+  await retry('the claims have one standby', haveOneStandby, 2000);
+
+  await primary.cutPower();
+  assert.equal(await app.run('cat /third/file'), 'third');
+  await primary.powerOn();
+  await app.protectedPair();
+}
+
 export const plannedTasks = {
   'drain-during-resync': drainDuringResync,
   'growth-without-space': growthWithoutSpace,
   'differing-copies': differingCopies,
+  'different-standbys': differentStandbys,
 };

@@ -6,17 +6,20 @@ import { withCleanUp } from '../../../bench/common/clean-up.ts';
 import { programsOf } from '../../../stacks/release.ts';
 import { finish, log, optionsOf, refuse } from '../../program.ts';
 import { enterSiteHost, Site } from '../site.ts';
+import { systemdImage } from '../systemd-machine.ts';
 import { App } from './app.ts';
 import { everydayTasks } from './everyday.ts';
 import { plannedTasks } from './planned-work.ts';
 import { recoveryTasks, releaseWithoutReplication } from './recoveries.ts';
+import { powerCutTasks, shutdownTasks } from './site-outages.ts';
 
 const { dist, out, only, timeout } = optionsOf('replication-tasks');
-const tasks = Object.entries({ ...everydayTasks, ...plannedTasks, ...recoveryTasks }).filter(([name]) =>
-  only.test(name),
-);
+const all = { ...everydayTasks, ...plannedTasks, ...recoveryTasks, ...powerCutTasks, ...shutdownTasks };
+const tasks = Object.entries(all).filter(([name]) => only.test(name));
+const needsSystemd = ([name]: (typeof tasks)[number]): boolean => name in shutdownTasks;
 if (tasks.length === 0) refuse('--only matches no task');
 programsOf(releaseWithoutReplication);
+if (tasks.some(needsSystemd)) systemdImage();
 await enterSiteHost(import.meta.url);
 
 let failures = 0;
@@ -24,13 +27,15 @@ let failures = 0;
 while (tasks.length > 0)
   await withCleanUp(async (scope) => {
     const logs = `${out}/${tasks[0]![0]}`;
-    const site = new Site(scope, { dist, logs, machines: 3, hasThreeServers: false, timeoutMs: timeout * 1000 });
+    const hasSystemd = needsSystemd(tasks[0]!);
+    const layout = { machines: hasSystemd ? 2 : 3, hasThreeServers: false, hasSystemd };
+    const site = new Site(scope, { dist, logs, ...layout, timeoutMs: timeout * 1000 });
     log(`starting a cluster, with logs in ${logs}`);
     await site.start();
     await site.addClass('replicated');
 
-    for (let next = tasks.shift(); next !== undefined; next = tasks.shift()) {
-      const [name, task] = next;
+    while (tasks[0] !== undefined && needsSystemd(tasks[0]) === hasSystemd) {
+      const [name, task] = tasks.shift()!;
       const app = new App(site, name);
       try {
         site.note(`task ${name} begins`);
