@@ -58,6 +58,13 @@ ${overlays.join('\n')}`;
 export const shellListener = ({ client }: MachineOptions): string =>
   `TCP-LISTEN:${shellPort},fork,range=${client?.address ?? benchAddresses[0]}/32 EXEC:sh,nofork,stderr`;
 
+/**
+ * User-mode Linux sometimes leaves a flush in its disk's queue until the next request, which can take five seconds.
+ * This Perl program makes such a request every 20 ms.
+ */
+const diskQueueKicker = `open my $disk, '<', '/dev/ubdb' or die $!;
+while (1) { sysseek $disk, 4096 * int rand 2**20, 0; sysread $disk, my $block, 4096; select undef, undef, undef, 0.02 }`;
+
 /** Starting a process is dear on user-mode Linux, so this script stands in for systemd, and socat for sshd. */
 function initScript({ name, namespace }: UmlMachine, options: MachineOptions): string {
   const { wires, share, logs } = options;
@@ -88,6 +95,7 @@ route add default via ${wires.prefix}.1' | ip -batch -
 
 dmesg --follow-new --time-format=iso &
 socat ${shellListener(options)} &
+perl ${share}/kick-disk-queue.pl &
 echo ${share}/dist/balsad.js > /run/balsad.program
 while :; do
   read program < /run/balsad.program
@@ -115,6 +123,7 @@ export class StorageMachine extends UmlMachine {
     this.#volumesDisk = join(options.share, `${name}.disk`);
     mkdirSync(options.logs, { recursive: true });
     sh(`mkfs.ext4 -q -m 0 ${this.#volumesDisk} 4G`);
+    writeFileSync(join(options.share, 'kick-disk-queue.pl'), diskQueueKicker);
     writeFileSync(join(options.share, `${name}.init`), init(this, options));
   }
 

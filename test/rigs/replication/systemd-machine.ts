@@ -35,6 +35,7 @@ if ! test -e /etc/fstab.site; then
   printf 'auto eth1\\niface eth1 inet static\\naddress ${namespace.address}/24\\ngateway ${gateway}\\n' > /etc/network/interfaces.d/eth0
   echo DefaultEnvironment=NODE_COMPILE_CACHE=/var/cache/node >> /etc/systemd/system.conf
   ${rigService('rig-shell', `ExecStart=socat ${shellListener(options)}\nEnvironment=HOME=/root`)}
+  ${rigService('rig-disk-queue', `ExecStart=perl ${options.share}/kick-disk-queue.pl`)}
   ${rigService('rig-log', `ExecStart=journalctl --boot --follow --no-tail --no-hostname --output=short-iso-precise\nStandardOutput=append:${options.logs}/${name}.log`)}
   echo '${siteMounts(options)}' > /etc/fstab.site
 fi
