@@ -29,6 +29,8 @@ export interface KubeletOptions {
   readonly client: ApiClient;
   /** Reads EndpointSlices and other Nodes, which a kubelet may not. Absent: pods stop without waiting for the proxies. */
   readonly proxyClient?: ApiClient | undefined;
+  /** Reads the Nodes that hold the other copies of replicated volumes, also without `fast-failover`. */
+  readonly nodesClient?: ApiClient | undefined;
   /** The proxy's client too, but also without fast-failover. Its informers show what the node last knew of the cluster. */
   readonly networkClient?: ApiClient | undefined;
   /** Reads the ConfigMaps, Secrets, claims, volumes and tokens of pods. Default: `client`. */

@@ -210,6 +210,7 @@ export async function startNodeKubelet(
     },
     serving: access.serving,
     proxyClient: config.fastFailover ? access.clients['kube-proxy'] : undefined,
+    nodesClient: access.clients['kube-proxy'],
     openApiRelay: () => startApiRelay({ choice: access.choice, port: 0, logger }),
     ...(config.copyImages && {
       imageRelay: connectImageRelay(access, config.role.includes('server') ? access.clients['kube-proxy'] : undefined),

@@ -16,7 +16,7 @@ export interface ReplicationOptions {
   /** Only tells when to read from `client`. */
   readonly watched: ObjectReader;
   /** Reads other Nodes, which a kubelet may not. */
-  readonly proxyClient?: ApiClient | undefined;
+  readonly nodesClient?: ApiClient | undefined;
   readonly nodeName: string;
   readonly dataDir: string;
   readonly logger: Logger;

@@ -35,7 +35,7 @@ export class ReplicatedVolumes {
 
   constructor(options: ReplicationOptions) {
     this.#context = { ...options, signal: this.#stopping.signal, nodeNamed: (name) => this.#nodeNamed(name) };
-    this.#informers = createSharedInformers(options.proxyClient ?? options.client, options.logger);
+    this.#informers = createSharedInformers(options.nodesClient ?? options.client, options.logger);
     setMaxListeners(0, this.#stopping.signal);
   }
 

@@ -111,6 +111,18 @@ async function leaveStandbyBehind(cast: Cast, ledger: Ledger): Promise<Heal> {
   return () => settled.then(() => resync);
 }
 
+/** Resolves when the kubelets have restarted with the setting. */
+async function setFastFailover({ site, primary, standby }: Cast, isOn: boolean): Promise<void> {
+  const countStarts = () =>
+    Promise.all(
+      [primary, standby].map((one) => one.sh("journalctl --boot --unit=balsad | grep -c 'kubelet is running'")),
+    );
+  const before = await countStarts();
+  await site.server.balsactlOutput('config', 'set', `fast-failover=${isOn}`);
+  const haveRestarted = async () => (await countStarts()).every((count, index) => count !== before[index]);
+  await site.retry('the kubelets have restarted', haveRestarted, 1000);
+}
+
 /** Brings the circumstance about, and returns what ends it. */
 async function prepare(circumstance: Circumstance, cast: Cast, ledger: Ledger): Promise<Heal | undefined> {
   const balsactl = cast.site.server.balsactlOutput;
@@ -121,8 +133,11 @@ async function prepare(circumstance: Circumstance, cast: Cast, ledger: Ledger): 
       await balsactl('node', 'cordon', cast.standby.name);
       return () => balsactl('node', 'uncordon', cast.standby.name);
     case 'no-fast-failover':
-      await balsactl('config', 'set', 'fast-failover=false');
-      return () => balsactl('config', 'set', 'fast-failover=true');
+      await setFastFailover(cast, false);
+      return async () => {
+        await cast.site.retry('two current copies without fast-failover', () => protectedCast(cast.site, ledger));
+        await setFastFailover(cast, true);
+      };
     default:
       return undefined;
   }
@@ -175,6 +190,8 @@ export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number):
     }
   };
 
+  const leads = site.isServer(work.machine) && random.chance(0.5);
+  if (leads) await site.server.balsactlOutput('leader', 'transfer', work.machine.name);
   const restore = await prepare(circumstance, cast, ledger);
   const began = Date.now();
   await (fault === undefined ? doChores() : workWithFault(cast, fault, random, doChores));
@@ -187,6 +204,7 @@ export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number):
   const pauseMs = judgedPauseMs || ledger.longestPauseMs(began);
 
   const summary = [
+    ...(leads ? ['on the leader'] : []),
     `${ledger.acknowledged.length - commitsBefore} commits`,
     `longest pause ${seconds(pauseMs)}${hasLimit ? ` (limit ${seconds(limitMs)})` : ''}`,
     `ends on ${ledger.endpoint.machine.name} after ${seconds(Date.now() - trialBegan)}`,
