@@ -4,8 +4,12 @@ import { argv } from '../../../lib/argv.ts';
 /** No handler fences the peer, so a primary that loses it stays suspended until balsad resumes it. */
 const fencing = argv`--fencing=resource-and-stonith --on-io-error=detach`;
 
-/** A resync takes what the link and the disks give, and falls back to the minimum while the volume is busy. */
-const resyncRate = argv`--c-plan-ahead=10 --c-fill-target=2M --resync-rate=50M --c-min-rate=10M --c-max-rate=1G`;
+/**
+ * A resync starts slowly, speeds up to what the link and the disks give, and falls back to the minimum while the volume
+ * is busy. The volume's writes queue behind it, so it keeps only 0.3 s of data in flight. A fixed amount would hold
+ * them up for many seconds on a slow link.
+ */
+const resyncRate = argv`--c-plan-ahead=10 --c-fill-target=0 --c-delay-target=3 --resync-rate=1M --c-min-rate=10M --c-max-rate=1G`;
 
 export const diskOptions = argv`${fencing} ${resyncRate}`;
 
