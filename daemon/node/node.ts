@@ -19,6 +19,7 @@ import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
+import { isHostRebooting } from '../lib/systemd/reboot.ts';
 import { version } from '../lib/version.ts';
 import { componentReport, measureComponents, withLeaderMark } from './component-health.ts';
 import { nodeComponents } from './components.ts';
@@ -78,12 +79,22 @@ const readyConditions = [
 /** The lead goes before the pods, so that the controllers which replace them are not interrupted. */
 async function handOver(
   manager: ComponentManager<NodeParts, NodeEnv>,
-  { role, fastFailover }: Config,
+  config: Config,
+  logger: Logger,
   { onWaiting = () => {} }: Startup,
 ): Promise<void> {
+  const { role, fastFailover } = config;
+  const waitIfRebooting = async (): Promise<void> => {
+    if (
+      !(await isHostRebooting().catch((err: unknown) => logger.warn({ err }, 'cannot tell whether this is a reboot')))
+    )
+      return;
+    const { waitUntilNodeMayReboot } = await import('../cluster/reboot-wait.ts');
+    await waitUntilNodeMayReboot(config, logger, onWaiting);
+  };
   const kubelet = () => (role.includes('agent') ? manager.get('kubelet') : undefined);
   if (fastFailover) {
-    await kubelet()?.waitForOtherCopies?.(onWaiting);
+    await Promise.all([waitIfRebooting(), kubelet()?.waitForOtherCopies?.(onWaiting)]);
     onWaiting('handing over to the other nodes');
     const store = role.includes('server') ? manager.get('store').running : undefined;
     if (store !== undefined && !isExternal(store)) await store.handOver();
@@ -178,7 +189,7 @@ export async function startNode(
   );
   return {
     stop: () => manager.stop(),
-    handOver: () => handOver(manager, config, startup),
+    handOver: () => handOver(manager, config, logger, startup),
     mayFallBack: async () => canUseFallbackAddress(config) && (await env.state.isOnlyServer?.()) === true,
   };
 }

@@ -11,6 +11,7 @@ import { ControlService, type LogsRequest, type Plugin } from '../../../proto/ge
 import { ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
 import { ImportsService } from '../../../proto/generated/balsa/control/v1/imports.ts';
 import {
+  Departure,
   type DrainNodeRequest,
   type NodeObstaclesRequest,
   NodesService,
@@ -32,6 +33,7 @@ import {
 import { type NodeReportRequest, SupportService } from '../../../proto/generated/balsa/control/v1/support.ts';
 import { type UpgradeStep, UpgradesService } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
 import { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { nodeNameOf } from '../../api/authorization/node.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { CallFilters } from '../../apimachinery/balsa/call-filters.ts';
 import type { Config } from '../../config/options.ts';
@@ -56,7 +58,7 @@ import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import type { ServerSettings } from '../settings/server-settings.ts';
 import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
 import { backupHandlers } from './backup-handlers.ts';
-import { administrative, duplex, type Handlers, streaming, unary } from './call-adapters.ts';
+import { administrative, duplex, type Handlers, requireAdministrator, streaming, unary } from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { dryRun } from './dry-run.ts';
@@ -259,9 +261,11 @@ function nodeHandlers(options: ControlServerOptions): Handlers<NodesService> {
       { outlivesCredential: true },
     ),
     drain: administrative('drain nodes', (request: DrainNodeRequest) => drain(removalOf(options), request)),
-    listObstacles: administrative("list a node's obstacles", async ({ node, departure }: NodeObstaclesRequest) => ({
-      obstacles: await obstaclesToLeaving(removalOf(options), node, departure),
-    })),
+    listObstacles: unary(async ({ identity }, { node, departure }: NodeObstaclesRequest) => {
+      const isOwnReboot = departure === Departure.REBOOT && nodeNameOf(identity) === node;
+      if (!isOwnReboot) requireAdministrator(identity, "list a node's obstacles");
+      return { obstacles: await obstaclesToLeaving(removalOf(options), node, departure) };
+    }),
     listVolumes: administrative("list a node's volumes", async ({ node }: NodeVolumesRequest) => ({
       volumes: await volumesOn(removalOf(options).client, node),
     })),

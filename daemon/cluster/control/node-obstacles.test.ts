@@ -63,7 +63,13 @@ t.test('a departure waits only for what it takes away', async (t) => {
 });
 
 t.test('a budget is an obstacle, unless the replacement that a drain starts first keeps it', async (t) => {
-  const ask = async (limit: object, fastFailover: boolean, disruptionsAllowed = 0) => {
+  const ask = async (
+    limit: object,
+    fastFailover: boolean,
+    disruptionsAllowed = 0,
+    departure = 'DRAIN',
+    expectedPods = 1,
+  ) => {
     const client = new FakeClient();
     const metadata = { namespace: 'default', name: 'web', uid: 'web', labels: { app: 'web' } };
     const ownedBy = (kind: string) => ({
@@ -77,9 +83,13 @@ t.test('a budget is an obstacle, unless the replacement that a drain starts firs
     client.seed(replicasets, { metadata: ownedBy('Deployment'), spec });
     const ready = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
     client.seed(pods, { ...pod('web', { nodeName: 'a' }), metadata: ownedBy('ReplicaSet'), status: ready });
-    const status = { disruptionsAllowed, currentHealthy: 1, desiredHealthy: 1 };
+    const status = { disruptionsAllowed, currentHealthy: 1, desiredHealthy: 1, expectedPods };
     client.seed(poddisruptionbudgets, { metadata, spec: { selector, ...limit }, status });
-    const obstacles = await obstaclesToLeaving({ client, store: storeOf('s'), fastFailover }, 'a', Departure.DRAIN);
+    const obstacles = await obstaclesToLeaving(
+      { client, store: storeOf('s'), fastFailover },
+      'a',
+      Departure[departure],
+    );
     return obstacles.map(({ message }) => message).join();
   };
   const held = 'PodDisruptionBudget default/web allows the eviction of none of these pods: default/web';
@@ -88,6 +98,8 @@ t.test('a budget is an obstacle, unless the replacement that a drain starts firs
   t.equal(await ask({ minAvailable: 1 }, false), held);
   t.equal(await ask({ maxUnavailable: 0 }, true), held);
   t.equal(await ask({ maxUnavailable: 1 }, false, 1), '');
+  t.equal(await ask({ minAvailable: 1 }, false, 0, 'REBOOT'), '', 'a reboot does not wait for what will not change');
+  t.equal(await ask({ minAvailable: 1 }, false, 0, 'REBOOT', 2), held);
 });
 
 t.test('simultaneous evictions share a check of the quorum, and a failed check refuses', async (t) => {

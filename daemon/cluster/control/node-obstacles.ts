@@ -2,7 +2,7 @@
 //
 // A departure is held up only by what it takes away. A restart of balsad leaves the pods and DRBD running, so it needs
 // only the quorum. A drain also takes the pods away for a while. A removal takes the node's copies for good, and leaves
-// fewer servers, which need a smaller majority.
+// fewer servers, which need a smaller majority. A reboot cannot be refused, so it waits only for what may pass by itself.
 import { Departure, type NodeObstacle } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { staysWithNode } from '../../apimachinery/balsa/pod-losses.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
@@ -85,8 +85,13 @@ async function whyBudgetNeeds(
   return `PodDisruptionBudget ${keyOf(budget)} allows the eviction of ${allowed || 'none'} of these pods: ${evicted.join(', ')}`;
 }
 
-async function whyBudgetsNeed(drainer: Drainer, name: string): Promise<string[]> {
-  const { items: budgets } = await drainer.client.list(poddisruptionbudgets, { skipUnreadable: true });
+/** A budget whose pods are all healthy will never allow more than it does now. */
+const awaitsPods = ({ status }: PodDisruptionBudget): boolean =>
+  (status?.currentHealthy ?? 0) < (status?.expectedPods ?? 0);
+
+async function whyBudgetsNeed(drainer: Drainer, name: string, departure: Departure): Promise<string[]> {
+  const { items } = await drainer.client.list(poddisruptionbudgets, { skipUnreadable: true });
+  const budgets = departure === Departure.REBOOT ? items.filter(awaitsPods) : items;
   if (budgets.length === 0) return [];
 
   const onNode = await podsToEvict(drainer.client, name);
@@ -105,9 +110,11 @@ export async function obstaclesToLeaving(
   const obstacles = ofQuorum === undefined ? [] : [{ reason: 'Quorum', message: ofQuorum }];
   if (departure === Departure.RESTART) return obstacles;
 
-  for (const message of await whyVolumesNeed(drainer.client, name, departure))
-    obstacles.push({ reason: 'ReplicatedVolume', message });
-  for (const message of await whyBudgetsNeed(drainer, name)) obstacles.push({ reason: 'DisruptionBudget', message });
+  // A node that shuts down asks the same rule itself, which also works with a server of an earlier release.
+  const ofVolumes = departure === Departure.REBOOT ? [] : await whyVolumesNeed(drainer.client, name, departure);
+  for (const message of ofVolumes) obstacles.push({ reason: 'ReplicatedVolume', message });
+  for (const message of await whyBudgetsNeed(drainer, name, departure))
+    obstacles.push({ reason: 'DisruptionBudget', message });
   return obstacles;
 }
 

@@ -358,7 +358,7 @@ await t.test('a server that is dead is removed from the store', async (t) => {
 await t.test('nodes leave, until one server is the cluster', async (t) => {
   for (const node of [agent, second]) {
     const credentials = readFileSync(join(node.dataDir, 'node.kubeconfig'));
-    t.match(await node.balsad('leave', ...(node === agent ? [] : ['--force'])), `${node.name} has left the cluster`);
+    t.match(await node.balsad('leave', ...(node === agent ? ['--force'] : [])), `${node.name} has left the cluster`);
     t.notMatch(await first.kubectl(['get', 'nodes']), node.name);
     await t.rejects(node.start(), /this node left its cluster on .*run balsad rejoin/);
     if (node !== agent) continue;

@@ -97,6 +97,13 @@ export const methodRows: readonly MethodRow[] = [
 
   { method: 'Nodes/Drain', admits: administrator, request: node },
   { method: 'Nodes/ListObstacles', admits: administrator, request: node },
+  { method: 'Nodes/ListObstacles of the agent', admits: administrator, request: { node: agentName } },
+  { method: "Nodes/ListObstacles of another node's reboot", admits: administrator, request: { ...node, departure: 3 } },
+  {
+    method: "Nodes/ListObstacles of the agent's reboot",
+    admits: ['agent', ...administrator],
+    request: { node: agentName, departure: 3 },
+  },
   { method: 'Nodes/ListVolumes', admits: administrator, request: node },
   { method: 'Nodes/Remove of another node', admits: administrator, request: node },
   { method: 'Nodes/Remove of a server', admits: administrator, request: { node: serverName } },

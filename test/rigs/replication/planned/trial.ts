@@ -20,7 +20,7 @@ const goalMs = 10_000;
 const beyondRestartMs = 5000;
 
 /** In the last two, the volume does not switch before a reboot. The stop must still be clean, but may take its time. */
-type Circumstance = 'alone' | 'behind' | 'fault' | 'standby-cordoned' | 'no-fast-failover';
+type Circumstance = 'alone' | 'behind' | 'server-down' | 'fault' | 'standby-cordoned' | 'no-fast-failover';
 type Role = 'primary' | 'standby';
 type Choice<T> = T | T[];
 
@@ -31,7 +31,7 @@ const rows: readonly (readonly [Choice<Circumstance>, Choice<ChoreName>, Role?])
   ['alone', 'grow'],
   ['fault', ['drain', 'kubectl-drain'], 'primary'],
   ['alone', 'upgrade'],
-  ['alone', 'reboot', 'standby'],
+  [['alone', 'server-down'], 'reboot', 'standby'],
   ['behind', 'kubectl-drain', 'primary'],
   ['alone', 'leave'],
   ['fault', 'reboot'],
@@ -111,6 +111,15 @@ async function leaveStandbyBehind(cast: Cast, ledger: Ledger): Promise<Heal> {
   return () => settled.then(() => resync);
 }
 
+/** Stops one of three servers for longer than any pause may last. A reboot of another must wait, or the quorum is lost. */
+async function stopThirdServer({ site }: Cast): Promise<Heal | undefined> {
+  if (!site.options.hasThreeServers) return undefined;
+  await site.server.stop();
+  const restart = delay(3 * goalMs).then(() => site.server.start(site.options.timeoutMs));
+  const settled = Promise.allSettled([restart]);
+  return () => settled.then(() => restart);
+}
+
 /** Resolves when the kubelets have restarted with the setting. */
 async function setFastFailover({ site, primary, standby }: Cast, isOn: boolean): Promise<void> {
   const countStarts = () =>
@@ -129,6 +138,8 @@ async function prepare(circumstance: Circumstance, cast: Cast, ledger: Ledger): 
   switch (circumstance) {
     case 'behind':
       return leaveStandbyBehind(cast, ledger);
+    case 'server-down':
+      return stopThirdServer(cast);
     case 'standby-cordoned':
       await balsactl('node', 'cordon', cast.standby.name);
       return () => balsactl('node', 'uncordon', cast.standby.name);
@@ -176,7 +187,7 @@ async function uncleanStops(site: Site, ledger: Ledger, events: readonly string[
 export async function runPlannedTrial(site: Site, ledger: Ledger, seed: number): Promise<TrialResult> {
   const { name, circumstance, names, role, fault, random } = plannedWorkOf(seed);
   const limitMs = Math.max(goalMs, (await restartMs(site, ledger)) + beyondRestartMs);
-  const hasLimit = circumstance === 'alone' || circumstance === 'behind';
+  const hasLimit = ['alone', 'behind', 'server-down'].includes(circumstance);
   const cast = await site.retry('two current copies', () => protectedCast(site, ledger));
   const [trialBegan, commitsBefore] = [Date.now(), ledger.acknowledged.length];
   const eventsBefore = (await startsAndStops(ledger.endpoint)).length;
