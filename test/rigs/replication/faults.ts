@@ -106,7 +106,10 @@ const failDisk = (role: MachineRole): Fault => ({
     return async () => {
       machine.setDiskFailing(false);
       // An ext4 that has failed to write its journal stays read-only until the machine restarts.
-      const probe = await machine.try(`cd ${volumesDirectory} && echo > probe && sync probe && rm probe`);
+      // A machine that has booted meanwhile has not mounted it.
+      const probe = await machine.try(
+        `cd ${volumesDirectory} && mountpoint . && echo > probe && sync probe && rm probe`,
+      );
       if (probe.code === 0) return;
       await machine.cutPower();
       await machine.powerOn();
