@@ -41,6 +41,9 @@ export type Handlers<Service> = {
 
 export const isAdministrator = ({ groups }: Identity): boolean => groups.includes('system:masters');
 
+export const isNode = ({ name, groups }: Identity, node: string): boolean =>
+  name === `system:node:${node}` && groups.includes('system:nodes');
+
 export function requireAdministrator(identity: Identity, what: string): void {
   if (isAdministrator(identity)) return;
   throw apiError(

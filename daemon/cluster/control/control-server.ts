@@ -33,7 +33,6 @@ import {
 import { type NodeReportRequest, SupportService } from '../../../proto/generated/balsa/control/v1/support.ts';
 import { type UpgradeStep, UpgradesService } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
 import { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
-import { nodeNameOf } from '../../api/authorization/node.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { CallFilters } from '../../apimachinery/balsa/call-filters.ts';
 import type { Config } from '../../config/options.ts';
@@ -58,7 +57,15 @@ import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import type { ServerSettings } from '../settings/server-settings.ts';
 import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
 import { backupHandlers } from './backup-handlers.ts';
-import { administrative, duplex, type Handlers, requireAdministrator, streaming, unary } from './call-adapters.ts';
+import {
+  administrative,
+  duplex,
+  type Handlers,
+  isNode,
+  requireAdministrator,
+  streaming,
+  unary,
+} from './call-adapters.ts';
 import { certificatesIn, daemonLogs } from './daemon.ts';
 import { drain } from './drain.ts';
 import { dryRun } from './dry-run.ts';
@@ -262,7 +269,7 @@ function nodeHandlers(options: ControlServerOptions): Handlers<NodesService> {
     ),
     drain: administrative('drain nodes', (request: DrainNodeRequest) => drain(removalOf(options), request)),
     listObstacles: unary(async ({ identity }, { node, departure }: NodeObstaclesRequest) => {
-      const isOwnReboot = departure === Departure.REBOOT && nodeNameOf(identity) === node;
+      const isOwnReboot = departure === Departure.REBOOT && isNode(identity, node);
       if (!isOwnReboot) requireAdministrator(identity, "list a node's obstacles");
       return { obstacles: await obstaclesToLeaving(removalOf(options), node, departure) };
     }),

@@ -19,6 +19,7 @@ import type { Member } from '../../store/store.ts';
 import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
+import { isAdministrator, isNode } from './call-adapters.ts';
 import { drain } from './drain.ts';
 import { endMembership } from './members.ts';
 import { delaysCordon, describeObstacles, obstaclesToLeaving, podsToEvict } from './node-obstacles.ts';
@@ -49,8 +50,7 @@ async function nodeObject(client: ApiClient, name: string): Promise<Node | undef
 
 /** Only administrators, and an agent about itself. A server leaves with its administrator's certificate. */
 function admit(caller: Identity, node: string, isServer: boolean): void {
-  const isItself = caller.name === `system:node:${node}` && caller.groups.includes('system:nodes');
-  if (caller.groups.includes('system:masters') || (isItself && !isServer)) return;
+  if (isAdministrator(caller) || (isNode(caller, node) && !isServer)) return;
   throw apiError('Forbidden', `user ${JSON.stringify(caller.name)} cannot remove the node ${JSON.stringify(node)}`);
 }
 
