@@ -3,8 +3,8 @@
 //
 // failover: a client outside sends PostgreSQL ten transfers a second. The figure is the time from a power cut to the
 // commit of the first transfer that was sent after it.
-// pgbench: three databases on one node take turns. Plain DRBD is set up by drbdadm with its defaults and protocol C, on
-// the same kind of loop device and XFS.
+// pgbench: four databases on one node take turns with transactions, and then with a bulk load. Plain DRBD is set up by
+// drbdadm with its defaults and protocol C, on the same kind of loop device and XFS.
 // memory: idle volumes of 10 MiB without pods. "processes" is all anonymous memory, and "kernel" what is neither free,
 // reclaimable nor a process's.
 import { withCleanUp } from '../../../bench/common/clean-up.ts';
@@ -12,10 +12,10 @@ import { choose, finish, optionsOf } from '../../program.ts';
 import { enterSiteHost, Site } from '../site.ts';
 import { measureFailover } from './failover.ts';
 import { measureMemory } from './memory.ts';
-import { measurePgbench } from './pgbench.ts';
+import { measureThroughput } from './throughput.ts';
 
 const { dist, out, rounds, words } = optionsOf('replication-bench');
-const parts = { memory: measureMemory, pgbench: measurePgbench, failover: measureFailover };
+const parts = { memory: measureMemory, pgbench: measureThroughput, failover: measureFailover };
 const chosen = choose(words, Object.keys(parts) as (keyof typeof parts)[]);
 await enterSiteHost(import.meta.url);
 
