@@ -46,6 +46,7 @@ export const notFollowed: Readonly<Record<string, string>> = {
   'balsactl volume discard-copy --node': needsDrbd,
   'balsactl volume move':
     "it is advised under disk pressure, and the nodes share the host's disk; cordoned-target runs it",
+  'balsactl volume remove': needsDrbd,
   'balsactl volume restore': 'the rigs for backups and volumes follow it',
   'balsactl volume use-copy': needsDrbd,
   'balsactl volume use-copy --node': needsDrbd,
