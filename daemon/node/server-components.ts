@@ -1,8 +1,8 @@
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { ApiAddressHolder } from '../cluster/api-address.ts';
-import type { Notifier } from '../cluster/notifications/notifier.ts';
 import { wideRightsWarning } from '../cluster/pki/wide-rights.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
+import type { Notifier } from '../health/notifications/notifier.ts';
 import type { BackupRunWatch } from '../local-path/leader/backups/run-watch.ts';
 import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
 import { fromServer } from './load-server.ts';
@@ -169,7 +169,7 @@ export const controlComponents = {
     needs: ['store', 'applied-settings'],
     reads: ['isLeader'],
     async start({ store: { running } }, { config, state, logger }) {
-      const { Notifier } = await import('../cluster/notifications/notifier.ts');
+      const { Notifier } = await import('../health/notifications/notifier.ts');
       return new Notifier({ config, running, isLeader: () => state.isLeader, logger });
     },
     health: (notifier: Notifier) => notifier.problem(),

@@ -95,6 +95,10 @@ export function startEarlyControl(
       const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
       return runCallersJob({ client, agent, dialerFor }, job, caller, signal).finally(() => agent.destroy());
     },
+    async testNotifications() {
+      const { testReceivers } = await import('../health/notifications/receiver.ts');
+      return { answers: await testReceivers(config, needs.store.running.clusterId, new AbortController().signal) };
+    },
     plugins: () => state.plugins?.status() ?? [],
     secretsKeys: needs['secrets-encryption'],
     joinAddress: `${config.nodeIp}:${config.joinPort}`,

@@ -41,6 +41,7 @@ const daemonLayers: Layers = {
   haproxy: belowComponents,
   loadbalancer: belowComponents,
   cluster: [...belowComponents, 'store', localPath('control-api')],
+  health: [...belowComponents, 'cluster', 'store'],
 
   // Each part of local-path storage runs inside a component, and imports none. The parts share only the rules.
   'local-path/leader': belowComponents,

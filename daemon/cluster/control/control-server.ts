@@ -29,6 +29,7 @@ import {
   type ChangeSettingsRequest,
   type RemovePluginRequest,
   SettingsService,
+  type TestNotificationsResponse,
 } from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { type NodeReportRequest, SupportService } from '../../../proto/generated/balsa/control/v1/support.ts';
 import { type UpgradeStep, UpgradesService } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
@@ -111,6 +112,7 @@ export interface ControlServerOptions {
   readonly kubeletDialer?: KubeletDialer;
   readonly ownReport: ReportRouting['ownReport'];
   readonly runVolumeJob: RunVolumeJob;
+  readonly testNotifications: () => Promise<TestNotificationsResponse>;
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
   readonly externalJoinAddress?: string | undefined;
@@ -321,10 +323,7 @@ function settingsHandlers(options: ControlServerOptions): Handlers<SettingsServi
         return {};
       },
     ),
-    testNotifications: administrative('test notifications', async () => {
-      const { testReceivers } = await import('../notifications/receiver.ts');
-      return { answers: await testReceivers(options.config, options.store.clusterId, new AbortController().signal) };
-    }),
+    testNotifications: administrative('test notifications', options.testNotifications),
     removePlugin: administrative('remove plugins', async ({ name }: RemovePluginRequest) => {
       await started(options.sharedPlugins?.()).remove(name);
       return {};

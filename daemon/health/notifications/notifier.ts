@@ -2,6 +2,7 @@
 // leader speaks for the cluster, and without a quorum the first of the remaining servers does.
 import { join } from 'node:path';
 import { quorumProblemId } from '../../apimachinery/balsa/status-problem.ts';
+import { type ClusterStore, isExternal } from '../../cluster/cluster-store.ts';
 import { digestOf } from '../../config/cluster-settings.ts';
 import type { Config } from '../../config/options.ts';
 import { within } from '../../lib/bounded-wait.ts';
@@ -9,7 +10,6 @@ import { systemClock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';
-import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { Announcer } from './announcer.ts';
 import { formats } from './formats.ts';
 import { inFile, inStore, type LedgerStorage } from './ledger-storage.ts';
