@@ -110,9 +110,11 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await web.listen(secondProbePort, 'TCP', '::');
     await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node', 'outside'], secondProbePort);
     await isolate({ podSelector: {}, ingress: [{ from: [{ podSelector: {} }] }] });
-    await expectReaching(t, ['pod0', 'pod1', 'node'], secondProbePort);
-    for (const ip of [Lab.podIp(0), Lab.podIp6(0)])
+    // Each family has a table and a transaction of its own.
+    for (const ip of [Lab.podIp(0), Lab.podIp6(0)]) {
+      await expectReaching(t, ['pod0', 'pod1', 'node'], secondProbePort, ip);
       t.match(await lab.outside.request(ip, secondProbePort), { error: 'ECONNREFUSED' });
+    }
     await clear();
   });
 
