@@ -69,8 +69,16 @@ t.test('a budget is an obstacle, unless the replacement that a drain starts firs
     disruptionsAllowed = 0,
     departure = 'DRAIN',
     expectedPods = 1,
+    minutesReady: Record<string, number> = { a: 1, b: 1 },
   ) => {
     const client = new FakeClient();
+    for (const [name, minutes] of Object.entries(minutesReady)) {
+      const lastTransitionTime = new Date(Date.now() - minutes * 60_000).toISOString();
+      client.seed(nodes, {
+        ...node(name),
+        status: { conditions: [{ type: 'Ready', status: 'True', lastTransitionTime }] },
+      });
+    }
     const metadata = { namespace: 'default', name: 'web', uid: 'web', labels: { app: 'web' } };
     const ownedBy = (kind: string) => ({
       ...metadata,
@@ -100,6 +108,8 @@ t.test('a budget is an obstacle, unless the replacement that a drain starts firs
   t.equal(await ask({ maxUnavailable: 1 }, false, 1), '');
   t.equal(await ask({ minAvailable: 1 }, false, 0, 'REBOOT'), '', 'a reboot does not wait for what will not change');
   t.equal(await ask({ minAvailable: 1 }, false, 0, 'REBOOT', 2), held);
+  t.equal(await ask({ minAvailable: 1 }, false, 0, 'REBOOT', 2, { a: 1 }), '', 'nor on a single machine');
+  t.equal(await ask({ minAvailable: 1 }, false, 0, 'REBOOT', 2, { a: 1, b: 60 }), '', 'nor for a pod that is broken');
 });
 
 t.test('simultaneous evictions share a check of the quorum, and a failed check refuses', async (t) => {

@@ -5,7 +5,7 @@
 // fewer servers, which need a smaller majority. A reboot cannot be refused, so it waits only for what may pass by itself.
 import { Departure, type NodeObstacle } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { staysWithNode } from '../../apimachinery/balsa/pod-losses.ts';
-import { isPodReady } from '../../apimachinery/conditions.ts';
+import { findCondition, isPodReady } from '../../apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -89,10 +89,26 @@ async function whyBudgetNeeds(
 const awaitsPods = ({ status }: PodDisruptionBudget): boolean =>
   (status?.currentHealthy ?? 0) < (status?.expectedPods ?? 0);
 
+/** How long the pods of a node that went down or came back may take to be ready again. */
+const recoveryMs = 10 * 60_000;
+
+/**
+ * A reboot waits for a budget only while the cluster recovers from another node's absence. At any other time the missing
+ * pod is simply broken, and the user of any namespace could delay every reboot with a pod that never gets ready.
+ */
+async function isAnotherNodeRecovering(client: ApiClient, name: string): Promise<boolean> {
+  const { items } = await client.list(nodes);
+  return items.some(({ metadata, status }) => {
+    const changedAt = Date.parse(findCondition(status?.conditions, 'Ready')?.lastTransitionTime ?? '');
+    return metadata.name !== name && Math.abs(Date.now() - changedAt) < recoveryMs;
+  });
+}
+
 async function whyBudgetsNeed(drainer: Drainer, name: string, departure: Departure): Promise<string[]> {
   const { items } = await drainer.client.list(poddisruptionbudgets, { skipUnreadable: true });
   const budgets = departure === Departure.REBOOT ? items.filter(awaitsPods) : items;
   if (budgets.length === 0) return [];
+  if (departure === Departure.REBOOT && !(await isAnotherNodeRecovering(drainer.client, name))) return [];
 
   const onNode = await podsToEvict(drainer.client, name);
   const serving = onNode.filter((pod) => isPodReady(pod) && pod.metadata.deletionTimestamp === undefined);
