@@ -19,7 +19,7 @@ function lastResort(claim: string, awaited: ObservedCopy, other: ObservedCopy | 
   if (other !== undefined && isUsable(other)) {
     const wasCurrent = other.state === 'Unconfirmed' && other.report.wasCurrent && !other.mustCheckIn;
     const loss = wasCurrent
-      ? `no write, unless the disk of ${other.node} had failed just before its restart`
+      ? `no write, unless the disk of ${other.node} had failed just before its restart (only ${other.node} itself reports that its copy was current)`
       : `every write that only ${awaited.node} has`;
     return `run ${useCopyCommand(claim, shellWord(other.node))}, which loses ${loss}`;
   }
