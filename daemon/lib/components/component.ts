@@ -22,6 +22,25 @@ export interface ComponentContext<Parts> {
   later<Name extends keyof Parts>(name: Name): () => Parts[Name];
 }
 
+/** What a component reports. A plain string stands for a `cause` alone. */
+export interface ComponentProblem {
+  /** One word, by which daemon/health/rules/components.ts finds the summary and the next step. A warning with a kind will break. */
+  readonly kind?: string | undefined;
+  /** In Balsa's own words, because notifications carry it. */
+  readonly cause: string;
+  /** A log, a program's output or a user's text, any of which may hold a Secret. Only `message` shows it. */
+  readonly quoted?: string | undefined;
+}
+
+export type Report = string | ComponentProblem | undefined;
+
+/** Returns the fields of a status for what a component has reported. */
+export function reported(report: Report): Pick<ComponentStatus, 'message' | 'kind' | 'cause'> {
+  if (!report) return { message: '' };
+  const { kind, cause, quoted }: ComponentProblem = typeof report === 'string' ? { cause: report } : report;
+  return { message: quoted ? `${cause}: ${quoted}` : cause, cause, ...(kind && { kind }) };
+}
+
 export interface ComponentStatus {
   readonly name: string;
   /** `unhealthy`: it runs, but reports a problem or has thrown and is due to restart. `failed`: it is down after an error. */
@@ -29,6 +48,9 @@ export interface ComponentStatus {
   readonly restarts: number;
   /** The problem, or else a warning or the last error; empty if there never was one. */
   readonly message: string;
+  /** Those of its `ComponentProblem`. */
+  readonly kind?: string | undefined;
+  readonly cause?: string | undefined;
   /** If set, the component is unhealthy only by `advisoryHealth`, or by what its loops, hooks, informers and supervisors report. */
   readonly isAdvisory?: true;
   /** It runs on whichever server leads. */
@@ -66,11 +88,11 @@ export interface Component<Parts, Env, Value, Needs extends keyof Parts = keyof 
     context: Env & ComponentContext<Parts>,
   ) => Value | Promise<Value>;
   /** Returns what is wrong with the running component, beyond what its loops, informers and supervisors report. */
-  health?(value: Value): string | undefined;
+  health?(value: Value): Report;
   /** Like `health`, but it stops no upgrade: for a check that an earlier release lacks, whose fault may be older than the upgrade. */
-  advisoryHealth?(value: Value): string | undefined;
+  advisoryHealth?(value: Value): Report;
   /** Returns what will soon be wrong. The component counts as running. */
-  warning?(value: Value): string | undefined;
+  warning?(value: Value): Report;
   /** For a component that has a table of its own. */
   children?(value: Value): readonly ComponentStatus[];
 }

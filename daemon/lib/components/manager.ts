@@ -2,7 +2,15 @@ import { type BackoffLimits, backoffMs } from '../backoff.ts';
 import { errorMessage } from '../errors.ts';
 import { type Logger, withOwner } from '../logger.ts';
 import { reportUncaught } from '../uncaught-errors.ts';
-import type { Component, ComponentContext, ComponentStatus, ComponentTable, UncaughtPolicy } from './component.ts';
+import {
+  type Component,
+  type ComponentContext,
+  type ComponentStatus,
+  type ComponentTable,
+  type Report,
+  reported,
+  type UncaughtPolicy,
+} from './component.ts';
 import { ComponentInstance } from './instance.ts';
 import type { Uncaught } from './owner.ts';
 
@@ -122,7 +130,7 @@ export class ComponentManager<Parts, Env> {
         const isAdvisory = state === 'unhealthy' && stateOf(row, fault) === 'running';
         // The problem of a component that is still starting says what it waits for.
         const note = runs ? (component.warning?.(value) ?? row.instance?.ask('warning')) : row.instance?.ask('problem');
-        const message = problem ?? note ?? row.lastError;
+        const { message } = reported(problem ?? note ?? row.lastError);
         const children = (runs ? component.children?.(value) : undefined) ?? [];
         return [
           { name, state, restarts, message, ...(isAdvisory && { isAdvisory }) },
@@ -270,7 +278,7 @@ function forgetOldFailures<Parts, Env>(row: Row<Parts, Env>): void {
   if (row.runningSince !== undefined && performance.now() - row.runningSince > stableMs) row.failures = 0;
 }
 
-function stateOf<Parts, Env>(row: Row<Parts, Env>, problem: string | undefined): ComponentStatus['state'] {
+function stateOf<Parts, Env>(row: Row<Parts, Env>, problem: Report): ComponentStatus['state'] {
   if (row.runningSince !== undefined && row.stops > 0) return 'stopping';
   if (row.runningSince !== undefined) return problem === undefined && !row.hasFailed ? 'running' : 'unhealthy';
   if (row.hasFailed) return 'failed';

@@ -1,0 +1,76 @@
+// The record of a problem. `balsactl status`, the console, the metrics and the notifications all present it.
+import { shellWord } from '../lib/shell-quote.ts';
+
+/** `down` makes `balsactl status` exit with 1, and its message is urgent. What is intended is no problem at all. */
+export type Level = 'down' | 'will-break';
+
+/** A Kubernetes object, or a `Cluster`, `Server` or `Component`. */
+export interface Subject {
+  readonly kind: string;
+  readonly name: string;
+  readonly namespace?: string | undefined;
+}
+
+export interface NextStep {
+  /** What to do, if the command does not say it. A risky command stands in here, in the sentence that names its risk. */
+  readonly advice?: string | undefined;
+  /** The words of a command that is safe to paste. */
+  readonly command?: readonly string[] | undefined;
+}
+
+/**
+ * Messages leave the cluster, and an administrator pastes their commands into a shell. So every field but `quoted`
+ * is in Balsa's own words, with no other input than numbers and names that the API has validated.
+ */
+export interface Problem {
+  /** The same for as long as the problem lasts, such as `node/a` or `deployment/shop/web`. */
+  readonly id: string;
+  /** One word, such as `NodeLost` or `CrashLoopBackOff`. */
+  readonly kind: string;
+  readonly object: Subject;
+  readonly level: Level;
+  /** In ms since the epoch, if the cluster has recorded it. */
+  readonly since?: number | undefined;
+  /** Names the object, and says what is wrong with it. */
+  readonly summary: string;
+  readonly cause: string;
+  readonly next: NextStep;
+  /** Text that a program or a user has written, which may hold a Secret. No message carries it. */
+  readonly quoted?: { readonly log?: string | undefined; readonly text?: string | undefined } | undefined;
+  /** Present if a user of this namespace can cause the problem. It then counts against that namespace's bounds. */
+  readonly namespace?: string | undefined;
+  /** Present if the problem is only this node's word. It then counts against that node's bounds. */
+  readonly node?: string | undefined;
+  /** Of a lost node: the applications that do not come back by themselves. */
+  readonly staysDown?: readonly Subject[] | undefined;
+  /** A lost node may be its only reason. */
+  readonly mayFollowLostNode?: boolean | undefined;
+  /** It lasts until a user decides, so it is sent at once, and again if `next` changes. */
+  readonly needsDecision?: boolean | undefined;
+  /** The rule that has found it. */
+  readonly rule?: string | undefined;
+}
+
+/** What one pass over the rules has found. */
+export interface Observation {
+  readonly problems: readonly Problem[];
+  /** Whether an earlier problem may still exist although it is not listed: its source was unreadable, or a bound cut it. */
+  mayHide(problem: Pick<Problem, 'rule' | 'namespace' | 'node'>): boolean;
+}
+
+export const lostNodeKind = 'NodeLost';
+
+export const commandText = (words: readonly string[]): string => words.map(shellWord).join(' ');
+
+export const nextText = ({ advice, command }: NextStep): string =>
+  [advice, command && `run ${commandText(command)}`].filter(Boolean).join('; ');
+
+/** Such as `deployment/web in shop`. */
+export const subjectText = ({ kind, name, namespace }: Subject): string =>
+  `${kind.toLowerCase()}/${name}${namespace ? ` in ${namespace}` : ''}`;
+
+export const runStatus: NextStep = { command: ['balsactl', 'status'] };
+
+export const askWhy = ({ kind, name, namespace }: Subject): NextStep => ({
+  command: ['balsactl', 'why', `${kind.toLowerCase()}/${name}`, ...(namespace ? ['-n', namespace] : [])],
+});

@@ -1,0 +1,5 @@
+import type { ObjectRule, ServerRule } from '../rule.ts';
+
+export const objectRules: readonly ObjectRule[] = [];
+
+export const serverRules: readonly ServerRule[] = [];
