@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 /** The names of causes. Scripts may rely on them; docs/reference/why.md lists them. */
 export const causeIds = [
   ...['CrashLoop', 'ContainerFailed', 'ContainerExits', 'OOMKilled', 'CommandNotFound', 'CannotStart', 'RunAsNonRoot'],
-  ...['ImagePull', 'Restarted', 'LoggedError', 'SuspectVariable'],
+  ...['ImagePull', 'Restarted', 'LoggedError', 'SuspectVariable', 'LimitReached'],
   ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate'],
   ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],
   ...['Starting', 'InitWaits', 'SidecarRuns'],

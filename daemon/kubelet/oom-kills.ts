@@ -8,18 +8,21 @@ import type { PodWorkers } from './pods/pod-workers.ts';
 
 const killsOfHost = (): number => Number(/^oom_kill (\d+)$/m.exec(readFileSync('/proc/vmstat', 'utf8'))?.[1] ?? 0);
 
-/** Returns a check that records an event for each running container that has lost a process since the last check. */
+/** Returns a check that finds each running container that has lost a process since the last check. Its worker then looks for the cause. */
 export function oomKillReporter(context: KubeletContext, workers: PodWorkers): () => Promise<void> {
-  let ofHost = 0;
+  let ofHost: number | undefined;
   let reported = new Map<string, number>();
 
   return async () => {
     const kills = killsOfHost();
     if (kills === ofHost) return;
+    const isFirstCheck = ofHost === undefined;
     ofHost = kills;
+    if (kills === 0) return;
 
     const counts = new Map<string, number>();
-    for (const { uid, state } of workers.all) {
+    for (const worker of workers.all) {
+      const { uid, state } = worker;
       const podCgroup = await findPodCgroup(uid, context.cgroups);
       for (const { name, status } of state.runtime.containers.filter(isRunning)) {
         const cgroup = podCgroup && (await findContainerCgroup(podCgroup, status.id, context.cgroups));
@@ -27,10 +30,14 @@ export function oomKillReporter(context: KubeletContext, workers: PodWorkers): (
         if (!usage?.processes || usage.oomKills === 0) continue;
         counts.set(status.id, usage.oomKills);
         if (usage.oomKills === reported.get(status.id)) continue;
+        // The count of a container that an earlier kubelet has started may be months old.
+        if (isFirstCheck && !state.limits.isNew) continue;
 
         const remedy = usage.memoryLimitBytes > 0 ? 'raise resources.limits.memory' : 'set resources.requests.memory';
         const message = `A process of container ${name} was killed for lack of memory, and the container runs on: ${remedy}`;
         context.events.pod(state.pod, 'Warning', 'OOMKilling', message);
+        state.limits.oomKilled.add(status.id);
+        worker.wake();
       }
     }
     reported = counts;

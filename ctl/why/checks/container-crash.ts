@@ -6,30 +6,17 @@ import { explainOutput, explainRunning, lastingRules } from '../output/index.ts'
 import { maxLineLength, repeatedLines, searchedLines } from '../settings/log-errors.ts';
 import type { Check } from '../walk.ts';
 import { age, since } from '../words.ts';
+import { limitAtEnd, withLimit } from './container-limits.ts';
 import { eventOf, failedRun, logsCommand, restarts, type Subject } from './container-subject.ts';
 import { changeTemplate } from './pod-owner.ts';
 
 const shownLines = 5;
 
-export const outOfMemory: Check<Subject> = (subject, walk) => {
-  if (failedRun(subject, walk)?.reason !== 'OOMKilled') return undefined;
-  const limit = subject.spec.resources?.limits?.['memory'] ?? subject.pod.spec.resources?.limits?.['memory'];
-  const next = limit
-    ? 'raise resources.limits.memory, or make the program use less'
-    : 'the node ran out of memory: set resources.requests.memory to what the program needs';
-  return {
-    id: 'OOMKilled',
-    severity: 'fault',
-    summary: `${subject.title} was killed for lack of memory (OOMKilled), ${limit ? `at its limit of ${limit} (resources.limits.memory)` : 'without a limit of its own'}`,
-    evidence: restarts(subject),
-    ...changeTemplate(subject.pod, walk, next),
-  };
-};
-
 const exitCodeMeanings: Readonly<Record<string, string>> = {
   126: 'not executable',
   127: 'command not found',
   134: 'SIGABRT',
+  135: 'SIGBUS',
   137: 'SIGKILL',
   139: 'SIGSEGV',
   143: 'SIGTERM',
@@ -69,7 +56,7 @@ export const crashed: Check<Subject> = (subject, walk) => {
       ? changeTemplate(pod, walk, 'compare command and args with what the image expects, and log to stderr')
       : { next: 'find the first error in its log', command: logsCommand(subject, previous) }),
   };
-  return explainOutput(crash, subject, searched, walk);
+  return withLimit(explainOutput(crash, subject, searched, walk), limitAtEnd(subject, run), subject, walk);
 };
 
 export const restartedLately: Check<Subject> = (subject, walk) => {
@@ -86,7 +73,8 @@ export const restartedLately: Check<Subject> = (subject, walk) => {
     command: logsCommand(subject, true),
   };
   const read = () => facts.logTail(subject.pod, subject.spec.name, true, { tailLines: searchedLines });
-  return explainOutput(restarted, subject, facts.quietly(read), walk, lastingRules);
+  const explained = explainOutput(restarted, subject, facts.quietly(read), walk, lastingRules);
+  return withLimit(explained, limitAtEnd(subject, run), subject, walk);
 };
 
 /** Errors that show that a program lacks something. The word "error" alone is as often about a client. */

@@ -12,6 +12,7 @@ import { type CauseId, type Finding, type Step, warning } from '../explanation.t
 import { explainRunning } from '../output/index.ts';
 import type { Check, Walk } from '../walk.ts';
 import { age, since, some } from '../words.ts';
+import { limitAtEnd, withLimit, withLimitNow } from './container-limits.ts';
 import { eventOf, failedRun, logsCommand, restarts, type Subject } from './container-subject.ts';
 import { diagnosisText, fieldText } from './diagnosis.ts';
 import { changeTemplate } from './pod-owner.ts';
@@ -154,7 +155,7 @@ export const killedByProbe: Check<Subject> = (subject, walk) => {
   const allowance =
     probe &&
     `the probe allows ${humanDuration(allowanceMs(probe))} by its initialDelaySeconds, periodSeconds and failureThreshold`;
-  return {
+  const killed: Finding = {
     id,
     severity: 'fault',
     summary: `${subject.title} is killed because its ${kind} probe fails${probeText(subject, field, diagnosis)}`,
@@ -166,6 +167,7 @@ export const killedByProbe: Check<Subject> = (subject, walk) => {
     ],
     ...stepFor(subject, walk, field, diagnosis, mayBeSlow ? `; if it only starts slowly, ${ifSlow}` : ''),
   };
+  return isDecisive ? killed : withLimit(killed, limitAtEnd(subject, run), subject, walk);
 };
 
 function waitsTooLong(subject: Subject, walk: Walk, field: ProbeField): Finding | undefined {
@@ -216,7 +218,7 @@ export const notReady: Check<Subject> = (subject, walk) => {
     ...stepFor(subject, walk, field, diagnosis),
   };
   if (isDecisive || hasOtherPort) return unready;
-  return explainRunning(unready, subject, walk);
+  return withLimitNow(explainRunning(unready, subject, walk), subject, walk);
 };
 
 /** A probe that cannot be carried out neither fails nor succeeds, so a liveness probe then guards nothing. */

@@ -1,5 +1,6 @@
 import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { Check } from '../walk.ts';
+import { limitAtEnd, outOfMemory, withLimit } from './container-limits.ts';
 import { failedRun, restarts, type Subject } from './container-subject.ts';
 import { causeOf, diagnosisText, remedyStep, unexplained } from './diagnosis.ts';
 import { changeTemplate } from './pod-owner.ts';
@@ -15,6 +16,16 @@ export const cannotStart: Check<Subject> = (subject, walk) => {
   const wasRefused = run?.reason === 'StartError' || run?.reason === 'ContainerCannotRun';
   const refusal = waiting?.reason?.endsWith('Error') ? waiting : wasRefused ? run : undefined;
   const diagnosis = (refusal ?? run) && diagnosisOf(pod, 'StartFailed', spec.name);
+  const limit = diagnosis === undefined && wasRefused ? limitAtEnd(subject, run) : undefined;
+  if (limit !== undefined) {
+    const refused = {
+      id: 'CannotStart',
+      severity: 'fault',
+      summary: `${title} cannot start`,
+      evidence: [refusal?.message ?? ''],
+    } as const;
+    return outOfMemory(subject, walk) ?? withLimit(refused, limit, subject, walk);
+  }
   if (diagnosis === undefined) {
     const summary = `${title} cannot start, for a reason that is not known`;
     const next = `${unexplained}: compare it with the container's command, mounts, securityContext and limits`;

@@ -3,8 +3,9 @@ import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Finding } from '../explanation.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { findingsOf, firstOf, type Walk } from '../walk.ts';
-import { crashed, logsErrors, outOfMemory, restartedLately } from './container-crash.ts';
+import { crashed, logsErrors, restartedLately } from './container-crash.ts';
 import { imagePull } from './container-image.ts';
+import { atLimit, outOfMemory } from './container-limits.ts';
 import { idleProbe, killedByProbe, notReady } from './container-probes.ts';
 import { cannotStart } from './container-start.ts';
 
@@ -15,6 +16,7 @@ const checkContainer = firstOf(
   killedByProbe,
   crashed,
   notReady,
+  atLimit,
   idleProbe,
   logsErrors,
   restartedLately,

@@ -28,7 +28,12 @@ const ofTheNode: readonly DiagnosisReason[] = [
   'CSIDriverNotFound',
   'MountHelperNotFound',
   'PodRangeFull',
+  'NodeDiskFull',
 ];
+
+/** Nor does one mend a full claim or hostPath. */
+const isOutsidePod = ({ reason, field }: Diagnosis): boolean =>
+  ofTheNode.includes(reason) || (reason === 'VolumeFull' && !field.endsWith('.emptyDir'));
 
 export const causeOf = ({ reason }: Diagnosis): CauseId | undefined => own(causes, reason);
 
@@ -70,6 +75,6 @@ function modePatch({ reason, field }: Diagnosis, pod: Pod): object | undefined {
 }
 
 export const remedyStep = (diagnosis: Diagnosis, pod: Pod, walk: Walk): Step =>
-  ofTheNode.includes(diagnosis.reason)
+  isOutsidePod(diagnosis)
     ? { next: diagnosis.remedy }
     : changeTemplate(pod, walk, diagnosis.remedy, modePatch(diagnosis, pod));

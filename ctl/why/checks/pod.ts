@@ -1,3 +1,4 @@
+import { isDiagnosis } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { podGraceMs } from '../../../daemon/apimachinery/balsa/workload-health.ts';
 import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
@@ -118,7 +119,8 @@ export function podState(pod: Pod, facts: Facts): string {
 /** Equal for pods of one controller that are in the same state, and so have the same causes. */
 function likenessOf(pod: Pod, facts: Facts): string {
   const { metadata, spec, status } = pod;
-  const owner = `${controllerOf(pod)?.uid ?? metadata.uid} ${metadata.labels?.['controller-revision-hash']}`;
+  const diagnoses = status?.conditions?.filter(isDiagnosis).map(({ type, reason }) => `${type}=${reason}`) ?? [];
+  const owner = `${controllerOf(pod)?.uid ?? metadata.uid} ${metadata.labels?.['controller-revision-hash']} ${diagnoses.sort()}`;
   const isReady = isPodReady(pod);
   if (isReady && !metadata.deletionTimestamp && statusesOf(pod).every(({ restartCount }) => restartCount === 0))
     return owner;

@@ -1,4 +1,4 @@
-import { diagnosisEventReason } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
+import { diagnosisEventReason, diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { type AnyCondition, findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
@@ -40,6 +40,7 @@ function isOverForPod(pod: Pod, event: Event): boolean {
   if (pod.status?.phase === 'Succeeded' || reason === 'FailedScheduling') return true;
   // The checks of a pod read its conditions, which tell whether a diagnosis still holds.
   if (reason === diagnosisEventReason) return true;
+  if (reason === 'OOMKilling') return pod.spec.containers.some(({ name }) => diagnosisOf(pod, 'LimitReached', name));
   const isEarly = lastSeen(event) - Date.parse(pod.status?.startTime ?? '') < startUpMs;
   const isOfStart =
     reason === 'Unhealthy'

@@ -52,6 +52,16 @@ export type DiagnosisReason =
   | 'LoginRequired'
   | 'BadRequest'
   | 'Unhealthy'
+  // Limits
+  | 'MemoryLimitReached'
+  | 'MemoryHeldByFiles'
+  | 'MemoryHeldByKernel'
+  | 'NodeOutOfMemory'
+  | 'ProcessLimitReached'
+  | 'OpenFileLimitReached'
+  | 'VolumeFull'
+  | 'SharedMemoryFull'
+  | 'NodeDiskFull'
   // The pod
   | 'HostPathMismatch'
   | 'CSIDriverNotFound'
@@ -73,7 +83,13 @@ export interface Diagnosis {
 }
 
 /** The kind of failure. The last two concern the pod, and the others one container. */
-export type DiagnosisTopic = 'StartFailed' | 'ProbeFailed' | 'KilledByProbe' | 'SetUpFailed' | 'EndedByNode';
+export type DiagnosisTopic =
+  | 'StartFailed'
+  | 'ProbeFailed'
+  | 'KilledByProbe'
+  | 'LimitReached'
+  | 'SetUpFailed'
+  | 'EndedByNode';
 
 /** The reason of the event that shows a diagnosis in `kubectl describe`, which prints no message of a condition. */
 export const diagnosisEventReason = 'Diagnosis';
@@ -83,7 +99,7 @@ export const diagnosisType = (topic: DiagnosisTopic, container?: string): string
   `${container === undefined ? '' : `${container}.`}balsa.io/${topic}`;
 
 export const isDiagnosis = ({ type }: Pick<PodCondition, 'type'>): boolean =>
-  /^([^./]+\.)?balsa\.io\/(StartFailed|ProbeFailed|KilledByProbe|SetUpFailed|EndedByNode)$/.test(type);
+  /^([^./]+\.)?balsa\.io\/(StartFailed|ProbeFailed|KilledByProbe|LimitReached|SetUpFailed|EndedByNode)$/.test(type);
 
 const maxTextLength = 600;
 /** Names come from images, which may hold anything. */
@@ -94,7 +110,7 @@ export const diagnosisMessage = ({ field, finding, remedy }: Diagnosis): string 
   `${field}: ${oneLine(finding)}\n${oneLine(remedy)}`;
 
 export interface ReportedDiagnosis extends Diagnosis {
-  /** When it was made; for `KilledByProbe`, the time of the last kill. */
+  /** When it was made; for `KilledByProbe`, the time of the last kill; for `LimitReached` of a run that has ended, its end. */
   readonly time: string;
 }
 

@@ -42,7 +42,7 @@ export interface CgroupUsage {
 /** Where a pod's cgroup is, below each hierarchy; undefined when it has none. */
 export async function findPodCgroup(uid: string, host: CgroupHost): Promise<string | undefined> {
   for (const path of podCgroupPaths(uid, host)) {
-    if (await readdir(directory('memory', path, host)).then(Boolean, () => false)) return path;
+    if (await readdir(cgroupDirectory('memory', path, host)).then(Boolean, () => false)) return path;
   }
   return undefined;
 }
@@ -53,7 +53,7 @@ export async function findContainerCgroup(
   id: string,
   host: CgroupHost,
 ): Promise<string | undefined> {
-  const names = await readdir(directory('memory', podCgroup, host)).catch(() => []);
+  const names = await readdir(cgroupDirectory('memory', podCgroup, host)).catch(() => []);
   // CRI-O's monitor of the container has a cgroup beside it.
   const name = names.find((one) => one.includes(id) && !one.startsWith('crio-conmon-'));
   if (name === undefined) return undefined;
@@ -62,34 +62,34 @@ export async function findContainerCgroup(
   return host.systemd && (await processOf(subgroup, host)) !== undefined ? subgroup : join(podCgroup, name);
 }
 
-const directory = (controller: string, path: string, { cgroup2 }: CgroupHost): string =>
+export const cgroupDirectory = (controller: string, path: string, { cgroup2 }: CgroupHost): string =>
   cgroup2 ? join(cgroupMount, path) : join(cgroupMount, controller, path);
 
 const read = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
 
 /** `max`, and v1's nearly 2^63, mean that there is no limit. */
-function limit(text: string): number {
+export function parseLimit(text: string): number {
   const value = Number.parseInt(text, 10);
   return Number.isNaN(value) || value < 0 || value > 2 ** 62 ? 0 : value;
 }
 
 /** Lines of a key and a number. */
-function counts(text: string): (key: string) => number {
+export function parseCounts(text: string): (key: string) => number {
   const values = new Map(text.split('\n').map((line) => line.split(' ') as [string, string]));
   return (key) => Number(values.get(key) ?? 0);
 }
 
 /** Any process of a cgroup: the way into the namespaces that its container has. */
 export async function processOf(path: string, host: CgroupHost): Promise<number | undefined> {
-  const first = Number.parseInt(await read(join(directory('memory', path, host), 'cgroup.procs')), 10);
+  const first = Number.parseInt(await read(join(cgroupDirectory('memory', path, host), 'cgroup.procs')), 10);
   return Number.isNaN(first) ? undefined : first;
 }
 
 /** Reads a cgroup's files. What this kernel does not count is 0. */
 export const cgroupUsage = (path: string, host: CgroupHost): Promise<CgroupUsage> =>
   host.cgroup2
-    ? unifiedUsage(directory('', path, host))
-    : splitUsage((controller) => directory(controller, path, host));
+    ? unifiedUsage(cgroupDirectory('', path, host))
+    : splitUsage((controller) => cgroupDirectory(controller, path, host));
 
 /** cgroup v2; Documentation/admin-guide/cgroup-v2.rst of the kernel names the files and keys. */
 export async function unifiedUsage(at: string): Promise<CgroupUsage> {
@@ -98,15 +98,15 @@ export async function unifiedUsage(at: string): Promise<CgroupUsage> {
   const [cpuStat, weight, cpuMax, current, memoryStat, peak, memoryMax, swap, events, pids, io] = (await Promise.all(
     [...files, ...more].map((name) => read(join(at, name))),
   )) as [string, string, string, string, string, string, string, string, string, string, string];
-  const cpu = counts(cpuStat);
-  const memory = counts(memoryStat);
+  const cpu = parseCounts(cpuStat);
+  const memory = parseCounts(memoryStat);
   // The root has no file of its own for that.
-  const used = current === '' ? memory('anon') + memory('file') : limit(current);
+  const used = current === '' ? memory('anon') + memory('file') : parseLimit(current);
   const [quota = '', period = ''] = cpuMax.split(' ');
   const devices = new Map<string, DeviceUsage>();
   for (const line of io.split('\n').filter((one) => one !== '')) {
     const [device = '', ...pairs] = line.split(' ');
-    const value = counts(pairs.join('\n').replaceAll('=', ' '));
+    const value = parseCounts(pairs.join('\n').replaceAll('=', ' '));
     devices.set(device, {
       readBytes: value('rbytes'),
       writtenBytes: value('wbytes'),
@@ -123,21 +123,21 @@ export async function unifiedUsage(at: string): Promise<CgroupUsage> {
     throttledSeconds: cpu('throttled_usec') / 1e6,
     memoryBytes: used,
     workingSetBytes: Math.max(0, used - memory('inactive_file')),
-    maxMemoryBytes: limit(peak),
+    maxMemoryBytes: parseLimit(peak),
     rssBytes: memory('anon'),
     cacheBytes: memory('file'),
     mappedFileBytes: memory('file_mapped'),
-    swapBytes: limit(swap),
-    memoryFailures: counts(events)('max'),
-    oomKills: counts(events)('oom_kill'),
+    swapBytes: parseLimit(swap),
+    memoryFailures: parseCounts(events)('max'),
+    oomKills: parseCounts(events)('oom_kill'),
     pageFaults: memory('pgfault'),
     majorPageFaults: memory('pgmajfault'),
-    processes: limit(pids),
+    processes: parseLimit(pids),
     // The weight that runc makes of shares, back again.
-    cpuShares: Math.round(2 + ((limit(weight) - 1) * 262_142) / 9999),
-    cpuPeriodMicros: limit(period),
-    cpuQuotaMicros: limit(quota),
-    memoryLimitBytes: limit(memoryMax),
+    cpuShares: Math.round(2 + ((parseLimit(weight) - 1) * 262_142) / 9999),
+    cpuPeriodMicros: parseLimit(period),
+    cpuQuotaMicros: parseLimit(quota),
+    memoryLimitBytes: parseLimit(memoryMax),
     devices,
   };
 }
@@ -165,9 +165,9 @@ async function splitUsage(at: (controller: string) => string): Promise<CgroupUsa
     file('blkio', 'blkio.throttle.io_service_bytes'),
     file('blkio', 'blkio.throttle.io_serviced'),
   ]);
-  const cpu = counts(cpuStat);
-  const time = counts(times);
-  const memory = counts(memoryStat);
+  const cpu = parseCounts(cpuStat);
+  const time = parseCounts(times);
+  const memory = parseCounts(memoryStat);
   return {
     cpuSeconds: Number(used) / 1e9,
     userSeconds: time('user') / ticksPerSecond,
@@ -175,22 +175,22 @@ async function splitUsage(at: (controller: string) => string): Promise<CgroupUsa
     periods: cpu('nr_periods'),
     throttledPeriods: cpu('nr_throttled'),
     throttledSeconds: cpu('throttled_time') / 1e9,
-    memoryBytes: limit(current),
-    workingSetBytes: Math.max(0, limit(current) - memory('total_inactive_file')),
-    maxMemoryBytes: limit(peak),
+    memoryBytes: parseLimit(current),
+    workingSetBytes: Math.max(0, parseLimit(current) - memory('total_inactive_file')),
+    maxMemoryBytes: parseLimit(peak),
     rssBytes: memory('total_rss'),
     cacheBytes: memory('total_cache'),
     mappedFileBytes: memory('total_mapped_file'),
     swapBytes: memory('total_swap'),
-    memoryFailures: limit(failures),
-    oomKills: counts(await file('memory', 'memory.oom_control'))('oom_kill'),
+    memoryFailures: parseLimit(failures),
+    oomKills: parseCounts(await file('memory', 'memory.oom_control'))('oom_kill'),
     pageFaults: memory('total_pgfault'),
     majorPageFaults: memory('total_pgmajfault'),
-    processes: limit(pids),
-    cpuShares: limit(shares),
-    cpuPeriodMicros: limit(period),
-    cpuQuotaMicros: limit(quota),
-    memoryLimitBytes: limit(memoryMax),
+    processes: parseLimit(pids),
+    cpuShares: parseLimit(shares),
+    cpuPeriodMicros: parseLimit(period),
+    cpuQuotaMicros: parseLimit(quota),
+    memoryLimitBytes: parseLimit(memoryMax),
     devices: throttledDevices(bytes, operations),
   };
 }

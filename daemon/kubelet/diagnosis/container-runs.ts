@@ -10,6 +10,7 @@ import type { PodState } from '../pods/pod-state.ts';
 import type { ContainerConfig } from '../runtime.ts';
 import { OpenFiles } from './container-files.ts';
 import { diagnoseStart, type FailedStart } from './failed-start.ts';
+import { reviewLimits } from './limits/review.ts';
 
 /** The pod's next step waits for an inspection: this long for its turn, and as long again for the runtime and the files. */
 const inspectionTimeoutMs = 20_000;
@@ -133,12 +134,13 @@ function reviewKill({ diagnoses, runtime }: PodState, name: string): void {
     diagnoses.clear('KilledByProbe', name);
 }
 
-/** Brings the diagnoses of a pod's containers up to date with their runs. It looks at no file unless a run has ended at once. */
+/** Brings the diagnoses of a pod's containers up to date with their runs. It looks into no image unless a run has ended at once. */
 export async function reviewRuns(context: KubeletContext, state: PodState): Promise<void> {
   const { containers, initContainers = [], ephemeralContainers = [] } = state.pod.spec;
   for (const container of [...initContainers, ...containers, ...(ephemeralContainers as Container[])]) {
     const run = newestContainer(state.runtime, container.name);
     if (run === undefined) continue;
+    await reviewLimits(context, state, container, run);
     await reviewStart(context, state, container, run);
     reviewKill(state, container.name);
     const failing = context.simulation === undefined ? context.probes.lastingFailure(run.status.id) : undefined;

@@ -3,7 +3,7 @@ import { unitsOf } from '../../apimachinery/quantity.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 
 /** runc needs about 6 MiB of the limit to start a container. */
-const minStartBytes = 8 << 20;
+export const minStartBytes = 8 << 20;
 
 /** Only for a start that has failed: crun gets by with less. `prefix`: the container's place, for a diagnosis of the pod. */
 export function tinyMemoryLimit({ spec }: Pod, container: Container, prefix = ''): Diagnosis | undefined {

@@ -13,7 +13,7 @@ import type { KubeletEvents } from '../events.ts';
 /** While a failure repeats, its event is written again well before it expires. */
 const eventRefreshMs = 15 * 60_000;
 /** A probe also fails in a sound start, and has its own event. So have a rejection and an eviction. */
-const topicsWithEvent: readonly DiagnosisTopic[] = ['StartFailed', 'KilledByProbe', 'SetUpFailed'];
+const topicsWithEvent: readonly DiagnosisTopic[] = ['StartFailed', 'KilledByProbe', 'LimitReached', 'SetUpFailed'];
 
 interface Entry {
   readonly condition: PodCondition;
@@ -43,8 +43,15 @@ export class PodDiagnoses {
     this.#entries.delete(diagnosisType(topic, container));
   }
 
-  /** Without a diagnosis, the failure is one that the kubelet cannot explain, and the earlier diagnosis goes. */
-  set(events: KubeletEvents, pod: Pod, topic: DiagnosisTopic, diagnosis: Diagnosis | undefined, name?: string): void {
+  /** Without a diagnosis, the failure is one that the kubelet cannot explain, and the earlier diagnosis goes. `atMs` sets its time. */
+  set(
+    events: KubeletEvents,
+    pod: Pod,
+    topic: DiagnosisTopic,
+    diagnosis: Diagnosis | undefined,
+    name?: string,
+    atMs?: number,
+  ): void {
     if (diagnosis === undefined) {
       this.clear(topic, name);
       return;
@@ -62,7 +69,7 @@ export class PodDiagnoses {
       else events.container(pod, { name }, 'Warning', diagnosisEventReason, text);
     }
     const since = topic === 'KilledByProbe' ? undefined : same?.condition.lastTransitionTime;
-    const lastTransitionTime = since ?? formatTime(new Date());
+    const lastTransitionTime = atMs === undefined ? (since ?? formatTime()) : formatTime(new Date(atMs));
     this.#entries.set(type, { condition: { type, status: 'True', lastTransitionTime, reason, message }, eventAt });
   }
 }

@@ -2,6 +2,7 @@ import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { isConditionTrue } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Inspected, Launch } from '../diagnosis/container-runs.ts';
+import type { LimitsState } from '../diagnosis/limits/review.ts';
 import { PodDiagnoses } from '../diagnosis/pod-diagnoses.ts';
 import type { StartFailure } from '../status/container-status.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
@@ -45,6 +46,7 @@ export interface PodState {
   readonly launches: Map<string, Launch>;
   /** By container name. */
   readonly inspected: Map<string, Inspected>;
+  readonly limits: LimitsState;
   /** The termination messages, by container ID. */
   readonly lastWords: Map<string, string>;
   /** The kubelet ended the pod by its own decision. */
@@ -81,6 +83,7 @@ export function newPodState(pod: Pod): PodState {
     diagnoses: new PodDiagnoses(pod),
     launches: new Map(),
     inspected: new Map(),
+    limits: { isNew: pod.status?.startTime === undefined, looks: new Map(), oomKilled: new Set() },
     lastWords: new Map(),
     verdict: undefined,
     ending: new AbortController(),

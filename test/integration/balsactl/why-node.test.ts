@@ -40,6 +40,22 @@ const broken: readonly (readonly [object, string, RegExp])[] = [
     /at its limit of 24Mi/,
   ],
   [
+    demoPod('hoarder', {
+      ...mounting({ emptyDir: { medium: 'Memory' } }),
+      ...shell('exec dd if=/dev/zero of=/data/part bs=64k count=999 oflag=append conv=notrunc', {
+        ...mounting({}).container,
+        resources: { limits: { memory: '24Mi' } },
+      }),
+    }),
+    'OOMKilled',
+    /the files in volume \S+, an emptyDir in memory, hold/,
+  ],
+  [
+    demoPod('sharer', shell('exec dd if=/dev/zero of=/dev/shm/part bs=1M count=65')),
+    'CrashLoop',
+    /\/dev\/shm, which has 64Mi, is full/,
+  ],
+  [
     demoPod('typo', { container: { command: ['/bin/serev'] } }),
     'CommandNotFound',
     /\(command: \["\/bin\/serev"\]\).*did you mean \/bin\/serve\?\n.*\| .*serev/,
@@ -191,6 +207,8 @@ await t.test('each set-up has its cause, and the healthy ones have none', async 
   // These would keep the node busy with restarts and probes.
   const restless = [
     'hungry',
+    'hoarder',
+    'sharer',
     'typo',
     'not-a-program',
     'odd-runtime',

@@ -48,6 +48,7 @@ await t.test("daemon logs reads an agent's log", async (t) => {
 
 await t.test('a worker that is killed for its memory leaves a trace', async (t) => {
   await eventuallyMatches(t, () => server.kubectl(['describe', 'pod/hungry']), /OOMKill/);
+  await eventuallyMatches(t, () => server.kubectl(['get', 'pod/hungry', '-o', 'yaml']), /reason: MemoryLimitReached/);
   await server.kubectl(['delete', 'pod/hungry', '--now']);
 });
 
