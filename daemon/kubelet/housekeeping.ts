@@ -15,7 +15,7 @@ import { diskUsage, ImageGarbageCollector } from './images/image-garbage-collect
 import { pauseImage } from './images/local-images.ts';
 import { imagesOfPod } from './images/reference.ts';
 import { expireKeptLogs } from './kept-logs.ts';
-import { rotateLogs } from './log-rotation.ts';
+import { LogRotation } from './log-rotation.ts';
 import { EvictionManager } from './node/eviction.ts';
 import type { NodeHealth } from './node/node-health.ts';
 import { PodStorage } from './node/pod-storage.ts';
@@ -71,8 +71,6 @@ export class Housekeeping {
   /** Pods whose remains could not be removed. */
   readonly #stuck = new Set<string>();
   readonly #removing = new Set<string>();
-  /** By the ID of a running container. */
-  readonly #logPaths = new Map<string, string>();
   readonly #stopping = new AbortController();
 
   constructor(options: HousekeepingOptions) {
@@ -129,7 +127,7 @@ export class Housekeeping {
       { name: 'pod directories', everyMs: 2000, simulated: true, overlaps: true, run: () => this.#removeRemains() },
       { name: 'orphaned pods', everyMs: 20_000, simulated: true, run: async () => this.#options.adoptOrphans() },
       { name: 'CPU shares', everyMs: 10_000, offline: true, run: () => this.#shareCpu() },
-      { name: 'logs', everyMs: 10_000, offline: true, run: () => this.#rotateLogs() },
+      ...this.#logChores(),
       { name: 'log links', everyMs: 60_000, offline: true, run: () => removeDeadLogLinks(context.paths) },
       { name: 'kept logs', everyMs: 600_000, run: () => this.#expireKeptLogs() },
       { name: 'OOM kills', everyMs: 10_000, run: oomKillReporter(context, workers) },
@@ -163,9 +161,14 @@ export class Housekeeping {
     );
   }
 
-  async #rotateLogs(): Promise<void> {
+  #logChores(): Chore[] {
     const { runtime, runtimeName, settings } = this.#options.context;
-    if (traitsOf(runtimeName).reopensLogs) await rotateLogs(runtime, settings.logs, new Date(), this.#logPaths);
+    if (!traitsOf(runtimeName).reopensLogs) return [];
+    const logs = new LogRotation(runtime, settings.logs);
+    return [
+      { name: 'logs', everyMs: 10_000, offline: true, overlaps: true, run: () => logs.rotate() },
+      { name: 'log compression', everyMs: 10_000, offline: true, run: () => logs.compress(this.#stopping.signal) },
+    ];
   }
 
   async #expireKeptLogs(): Promise<void> {

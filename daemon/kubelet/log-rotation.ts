@@ -1,19 +1,24 @@
 import { createReadStream, createWriteStream } from 'node:fs';
-import { readdir, rename, rm, stat } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { rename, rm, stat, utimes } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import type { LogLimits } from '../config/kubelet-settings.ts';
 import { isRuntimeError } from '../host/runtime-error.ts';
 import { ifMissing } from '../lib/errors.ts';
 import { syncDirectoryAsync } from '../lib/replace-file.ts';
+import { rotatedFiles } from './log-files.ts';
 import { isRunning } from './pods/pod-runtime.ts';
 import type { ContainerRuntime } from './runtime.ts';
 
-async function compress(path: string): Promise<void> {
+/** Rejects with ENOENT if the file is compressed already, or is pruned meanwhile. */
+async function compress(path: string, signal: AbortSignal | undefined): Promise<void> {
   const part = `${path}.tmp`;
   try {
-    await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { flush: true }));
+    const { atime, mtime } = await stat(path);
+    await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { flush: true }), { signal });
+    // `logs --since` passes over old files by their time.
+    await utimes(part, atime, mtime);
     await rename(part, `${path}.gz`);
   } finally {
     await rm(part, { force: true });
@@ -22,80 +27,99 @@ async function compress(path: string): Promise<void> {
   await rm(path);
 }
 
-/** The rotated files of a log, oldest first: the time in their names sorts. */
-async function rotatedFiles(log: string): Promise<string[]> {
-  const names = await readdir(dirname(log));
-  return names
-    .filter((name) => name.startsWith(`${basename(log)}.`))
-    .sort()
-    .map((name) => join(dirname(log), name));
-}
-
-/** Removes what an interrupted compression has left, and all but the newest `keep` rotated files. Returns those. */
-async function pruneRotated(log: string, keep: number): Promise<string[]> {
-  const files = await rotatedFiles(log);
-  const logs = files.filter((file) => !file.endsWith('.tmp') && !files.includes(`${file}.gz`));
-  const kept = logs.slice(Math.max(0, logs.length - keep));
-  for (const file of files) if (!kept.includes(file)) await rm(file, { force: true });
-  return kept;
-}
-
-/**
- * Moves a log aside that has grown too long, has the runtime open a new one, and compresses all rotated files but the last,
- * which a reader may still follow.
- */
-async function rotate(
-  runtime: ContainerRuntime,
-  containerId: string,
-  log: string,
-  limits: LogLimits,
-  now: Date,
-): Promise<void> {
-  const kept = await pruneRotated(log, limits.files - 2);
-  const stamp = now.toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);
-  const aside = `${log}.${stamp}`;
-  await rename(log, aside);
-  try {
-    await runtime.reopenContainerLog(containerId);
-  } catch (error) {
-    // Put it back, so that the runtime's file is found where it is looked for.
-    await rename(aside, log);
-    throw error;
-  }
-  // Compression needs disk space, so it comes last: a full disk must not stop the steps that free some.
-  for (const file of kept) if (!file.endsWith('.gz')) await compress(file);
+/** The names give the order of the files, so a new one sorts last also after the clock was set back. */
+function nextStamp(now: Date, newest = ''): string {
+  const newestMs = Date.parse(newest.slice(-15).replace(/(....)(..)(..)-(..)(..)(..)/, '$1-$2-$3T$4:$5:$6Z'));
+  const time = new Date(Math.max(now.getTime(), (newestMs || 0) + 1000));
+  return time.toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);
 }
 
 const sizeOf = (log: string): Promise<number | undefined> => stat(log).then(({ size }) => size, ifMissing(undefined));
 
-/** Keeps the logs of running containers within limits. `logPaths` spares the next call from asking the runtime for each path. */
-export async function rotateLogs(
-  runtime: ContainerRuntime,
-  limits: LogLimits,
-  now: Date = new Date(),
-  logPaths: Map<string, string> = new Map(),
-): Promise<void> {
-  const containers = await runtime.listContainers({ state: { state: 1 } });
-  const running = new Set(containers.map(({ id }) => id));
-  for (const id of logPaths.keys()) if (!running.has(id)) logPaths.delete(id);
+/**
+ * Keeps the logs of running containers within limits.
+ *
+ * Rotation is quick and frees disk space, while compression is slow and needs some. So they are separate tasks, which
+ * may run at the same time: neither a large file nor a full disk delays the rotation of any log.
+ */
+export class LogRotation {
+  readonly #runtime: ContainerRuntime;
+  readonly #limits: LogLimits;
+  /** By the ID of a running container. Spares asking the runtime for each path every time. */
+  readonly #logPaths = new Map<string, string>();
+  /** The IDs of the containers that a call of `rotate` is busy with. */
+  readonly #busy = new Set<string>();
+  /** The logs that may have rotated files to compress. */
+  readonly #uncompressed = new Set<string>();
 
-  const failures: unknown[] = [];
-  for (const { id } of containers) {
+  constructor(runtime: ContainerRuntime, limits: LogLimits) {
+    this.#runtime = runtime;
+    this.#limits = limits;
+  }
+
+  /** Calls may overlap. A container for which the runtime fails or hangs holds up no other. */
+  async rotate(now: Date = new Date()): Promise<void> {
+    const running = new Set((await this.#runtime.listContainers({ state: { state: 1 } })).map(({ id }) => id));
+    for (const id of this.#logPaths.keys()) if (!running.has(id)) this.#logPaths.delete(id);
+
+    const checks = [...running]
+      .filter((id) => !this.#busy.has(id))
+      .map((id) => {
+        this.#busy.add(id);
+        return this.#check(id, now).finally(() => this.#busy.delete(id));
+      });
+    for (const result of await Promise.allSettled(checks))
+      if (result.status === 'rejected' && !isRuntimeError(result.reason, 'NotFound')) throw result.reason;
+  }
+
+  /**
+   * Compresses each log's rotated files but the newest, to which the runtime may still write. A file that fails is
+   * tried again after its log's next rotation. Calls must not overlap.
+   */
+  async compress(signal?: AbortSignal): Promise<void> {
+    const failures: unknown[] = [];
+    for (const log of [...this.#uncompressed]) {
+      this.#uncompressed.delete(log);
+      try {
+        for (const file of (await rotatedFiles(log)).slice(0, -1))
+          await compress(file, signal).catch(ifMissing(undefined));
+      } catch (error) {
+        if (signal?.aborted) return;
+        failures.push(error);
+      }
+    }
+    if (failures.length > 0) throw failures[0];
+  }
+
+  async #check(id: string, now: Date): Promise<void> {
+    const known = this.#logPaths.get(id);
+    if (known !== undefined && ((await sizeOf(known)) ?? Infinity) <= this.#limits.bytes) return;
+
+    const status = await this.#runtime.containerStatus(id);
+    if (status.logPath === '' || !isRunning({ name: '', sandboxId: '', status })) return;
+    this.#logPaths.set(id, status.logPath);
+    const size = await sizeOf(status.logPath);
+    // After an interrupted rotation or a deletion, the runtime writes to a file that nothing limits.
+    if (size === undefined) await this.#runtime.reopenContainerLog(id);
+    else if (size > this.#limits.bytes) await this.#moveAside(id, status.logPath, now);
+    // Also at the first sight of a log, since a restart of balsad may have interrupted a compression.
+    this.#uncompressed.add(status.logPath);
+  }
+
+  async #moveAside(id: string, log: string, now: Date): Promise<void> {
+    const rotated = await rotatedFiles(log);
+    const kept = this.#limits.files - 2;
+    for (const file of rotated.slice(0, Math.max(0, rotated.length - kept)))
+      for (const suffix of ['', '.tmp', '.gz']) await rm(file + suffix, { force: true });
+
+    const aside = `${log}.${nextStamp(now, rotated.at(-1))}`;
+    await rename(log, aside);
     try {
-      const known = logPaths.get(id);
-      if (known !== undefined && ((await sizeOf(known)) ?? Infinity) <= limits.bytes) continue;
-
-      const status = await runtime.containerStatus(id);
-      if (status.logPath === '' || !isRunning({ name: '', sandboxId: '', status })) continue;
-      logPaths.set(id, status.logPath);
-      const size = await sizeOf(status.logPath);
-      // After an interrupted rotation or a deletion, the runtime writes to a file that nothing reads or limits.
-      if (size === undefined) await runtime.reopenContainerLog(id);
-      else if (size > limits.bytes) await rotate(runtime, id, status.logPath, limits, now);
+      await this.#runtime.reopenContainerLog(id);
     } catch (error) {
-      if (!isRuntimeError(error, 'NotFound')) failures.push(error);
+      // Put it back, so that the runtime's file is found where it is looked for.
+      await rename(aside, log);
+      throw error;
     }
   }
-  // Errors are thrown only at the end, so that one failing log does not keep the others from being rotated.
-  if (failures.length > 0) throw failures[0];
 }

@@ -1,5 +1,4 @@
-import { stat } from 'node:fs/promises';
-import { errorMessage } from '../../lib/errors.ts';
+import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { annotations } from '../container/labels.ts';
 import { readMountedFile } from '../pod-files/mounted-file.ts';
 import { readLogTail } from '../server/cri-log.ts';
@@ -27,11 +26,7 @@ export async function readTerminationMessage({ status }: RuntimeContainer): Prom
   }
   const policy = status.annotations[annotations.terminationMessagePolicy];
   if (message === '' && policy === 'FallbackToLogsOnError' && status.exitCode !== 0 && status.logPath !== '') {
-    const exists = await stat(status.logPath).then(
-      () => true,
-      () => false,
-    );
-    if (exists) message = await readLogTail(status.logPath, maxLogLines, maxLogBytes);
+    message = await readLogTail(status.logPath, maxLogLines, maxLogBytes).catch(ifMissing(''));
   }
   return message === '' ? (status.message ?? '') : message;
 }

@@ -1,5 +1,6 @@
-import { appendFileSync, mkdtempSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import t from 'tap';
 import { parseLogOptions, readContainerLog } from './container-logs.ts';
@@ -92,4 +93,76 @@ t.test('following goes on after a rotation and stops with the container', async 
     return looks < 4;
   };
   t.equal(await read(path, 'follow=true', isRunning), 'before\nafter\nlast\n');
+});
+
+const rotated = (path: string, index: number): string => `${path}.20260101-00000${index}`;
+
+/** A log of these files, oldest first. As after rotations, all but the last two are compressed. */
+function rotatedLog(...texts: string[]): string {
+  const path = file(texts.at(-1) ?? '');
+  for (const [index, text] of texts.slice(0, -1).entries())
+    if (index < texts.length - 2) writeFileSync(`${rotated(path, index)}.gz`, gzipSync(text));
+    else writeFileSync(rotated(path, index), text);
+  return path;
+}
+
+t.test('the rotated files and the current one are one log', async (t) => {
+  const files = [[1, 2], [3, 4], [5, 6], []].map((numbers) => numbers.map((n) => line(`l${n}`, n)).join(''));
+  const path = rotatedLog(...files);
+  const whole = [1, 2, 3, 4, 5, 6].map((n) => `l${n}\n`);
+  t.equal(await read(path, ''), whole.join(''));
+  for (let count = 0; count <= 7; count++)
+    for (const follow of count === 3 ? [false, true] : [false])
+      t.equal(await read(path, `tailLines=${count}&follow=${follow}`), whole.slice(Math.max(0, 6 - count)).join(''));
+  t.equal(await read(path, 'sinceTime=2026-01-01T00:00:04Z'), 'l4\nl5\nl6\n');
+  t.equal(await read(path, 'limitBytes=7'), 'l1\nl2\nl');
+  t.equal(await readLogTail(path, 3, 100), 'l4\nl5\nl6\n', 'for kept logs and termination messages');
+
+  writeFileSync(join(path, '../1.log'), line('the next run'));
+  t.equal(await read(join(path, '../1.log'), ''), 'the next run\n', 'another run has its own files');
+});
+
+t.test('a line goes on in the next file, unless a full disk has cut it off', async (t) => {
+  t.equal(await read(rotatedLog(line('one ', 1, 'P'), line('whole')), ''), 'one whole\n');
+  t.equal(await read(rotatedLog(line('a') + line('torn').slice(0, 20), line('b')), ''), 'a\nb\n');
+});
+
+t.test('what an interrupted rotation or compression leaves is read once', async (t) => {
+  const path = rotatedLog(line('a'), line('b'), line('c'), '');
+  writeFileSync(rotated(path, 0), line('a'));
+  writeFileSync(`${rotated(path, 2)}.tmp`, 'half');
+  rmSync(path);
+  t.equal(await read(path, ''), 'a\nb\nc\n');
+  t.equal(await readLogTail(path, 1, 100), 'c\n');
+  await t.rejects(read(join(path, '../9.log'), ''), { code: 'ENOENT' });
+});
+
+t.test('a damaged file says so, and hides no other', async (t) => {
+  const path = rotatedLog('', line('b'), line('c'));
+  writeFileSync(`${rotated(path, 0)}.gz`, 'no gzip');
+  t.match(await read(path, ''), /^balsad cannot read the rest of 0\.log\.20260101-000000\.gz: .+\nb\nc\n$/);
+});
+
+t.test('a file that is older than --since is not read', async (t) => {
+  const path = rotatedLog(line('unread', 59), line('b', 59));
+  utimesSync(rotated(path, 0), 0, new Date('2026-01-01T00:00:00Z'));
+  t.equal(await read(path, 'sinceTime=2026-01-01T00:00:30Z'), 'b\n');
+});
+
+t.test('a follower that is several rotations behind gets each line that is on the disk once', async (t) => {
+  for (const isPruned of [false, true]) {
+    const path = file(line('a'));
+    const options = parseLogOptions(new URLSearchParams('follow=true'));
+    let text = '';
+    for await (const chunk of readContainerLog(path, options, ended, new AbortController().signal)) {
+      text += chunk;
+      if (text !== 'a\n') continue;
+      appendFileSync(path, line('b'));
+      rmSync(path);
+      if (!isPruned) writeFileSync(`${rotated(path, 0)}.gz`, gzipSync(line('a') + line('b')));
+      writeFileSync(rotated(path, 1), line('c'));
+      writeFileSync(path, line('d'));
+    }
+    t.equal(text, 'a\nb\nc\nd\n');
+  }
 });

@@ -1,10 +1,5 @@
-import { type FileHandle, open, stat } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type LogLine, parseLogLine, tailOffset } from './cri-log.ts';
-
-const chunkBytes = 64 * 1024;
-const pollMs = 100;
-const newlineByte = 0x0a;
+import { readLogLines } from '../log-files.ts';
+import { type LogLine, parseLogLine } from './cri-log.ts';
 
 export interface LogOptions {
   readonly follow: boolean;
@@ -60,22 +55,6 @@ function inUtc(timestamp: string): string {
   return fraction === '' ? `${seconds}Z` : `${seconds}.${fraction}Z`;
 }
 
-/** Cuts what is read into lines, and keeps the piece of a line at the end for later. */
-class LineReader {
-  #rest: Buffer = Buffer.alloc(0);
-
-  *lines(chunk: Buffer): Generator<Buffer> {
-    let data = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    for (;;) {
-      const end = data.indexOf(newlineByte);
-      if (end === -1) break;
-      yield data.subarray(0, end);
-      data = data.subarray(end + 1);
-    }
-    this.#rest = Buffer.from(data);
-  }
-}
-
 function render({ timestamp, text, partial }: LogLine, options: LogOptions, continues: boolean): Buffer {
   const chunks: Buffer[] = [];
   if (options.timestamps && !continues) chunks.push(Buffer.from(`${inUtc(timestamp)} `));
@@ -85,8 +64,8 @@ function render({ timestamp, text, partial }: LogLine, options: LogOptions, cont
 }
 
 /**
- * The text of a container's log as it is now, chunk by chunk. With `follow` it goes on until the container has ended and all is read, or
- * the signal is aborted; a log that is rotated meanwhile is followed into the new file.
+ * The text of a container's log with its rotated files, chunk by chunk. With `follow` it goes on until the container
+ * has ended and all is read, or the signal is aborted.
  */
 export async function* readContainerLog(
   path: string,
@@ -94,56 +73,23 @@ export async function* readContainerLog(
   isRunning: () => Promise<boolean>,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
-  let file: FileHandle = await open(path, 'r');
-  try {
-    const { size } = await file.stat();
-    let position = options.tailLines === undefined ? 0 : await tailOffset(file, options.tailLines, size);
-    let left = options.limitBytes ?? Number.POSITIVE_INFINITY;
-    const reader = new LineReader();
-    const continues = { stdout: false, stderr: false };
-    const buffer = Buffer.alloc(chunkBytes);
-    let last = false;
-    while (!signal.aborted && left > 0) {
-      const length = options.follow ? chunkBytes : Math.min(chunkBytes, size - position);
-      const { bytesRead } = await file.read(buffer, 0, length, position);
-      if (bytesRead === 0) {
-        if (!options.follow || last) return;
-        const next = await reopened(path, file, position);
-        if (next !== undefined) {
-          await file.close();
-          file = next;
-          position = 0;
-          continue;
-        }
-        // After the end of the container, once more: for what it wrote just before.
-        if (await isRunning()) await sleep(pollMs);
-        else last = true;
-        continue;
-      }
-      last = false;
-      position += bytesRead;
-      const out: Buffer[] = [];
-      for (const raw of reader.lines(buffer.subarray(0, bytesRead))) {
-        const line = parseLogLine(raw);
-        if (line === undefined) continue;
-        if (options.stream !== undefined && line.stream !== options.stream) continue;
-        if (options.since !== undefined && Date.parse(line.timestamp) < options.since) continue;
-        out.push(render(line, options, continues[line.stream]));
-        continues[line.stream] = line.partial;
-      }
-      const text = Buffer.concat(out);
-      if (text.length > 0) yield text.subarray(0, Math.min(text.length, left));
-      left -= text.length;
+  const { tailLines, since } = options;
+  const following = options.follow ? { isRunning, signal } : undefined;
+  const continues = { stdout: false, stderr: false };
+  let left = options.limitBytes ?? Number.POSITIVE_INFINITY;
+  for await (const lines of readLogLines(path, { tailLines, since, following })) {
+    const out: Buffer[] = [];
+    for (const raw of lines) {
+      const line = parseLogLine(raw);
+      if (line === undefined) continue;
+      if (options.stream !== undefined && line.stream !== options.stream) continue;
+      if (since !== undefined && Date.parse(line.timestamp) < since) continue;
+      out.push(render(line, options, continues[line.stream]));
+      continues[line.stream] = line.partial;
     }
-  } finally {
-    await file.close();
+    const text = Buffer.concat(out);
+    if (text.length > 0) yield text.subarray(0, Math.min(text.length, left));
+    left -= text.length;
+    if (signal.aborted || left <= 0) return;
   }
-}
-
-/** The new file when the log at `path` is no longer the one that is open, and that one has been read to its end. */
-async function reopened(path: string, current: FileHandle, position: number): Promise<FileHandle | undefined> {
-  const now = await stat(path).catch(() => undefined);
-  const before = await current.stat();
-  if (now === undefined || now.ino === before.ino || before.size > position) return undefined;
-  return open(path, 'r');
 }

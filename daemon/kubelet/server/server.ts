@@ -20,6 +20,7 @@ import { publicTlsOptions, type TlsVersion } from '../../transport/tls/versions.
 import { trackSockets } from '../../transport/track-sockets.ts';
 import { boundHeaders } from '../../transport/unfinished-requests.ts';
 import type { KubeletContext } from '../context.ts';
+import { requireLog } from '../log-files.ts';
 import { usageRecorder } from '../node/usage-history.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { AccessControl, urlOf } from './access.ts';
@@ -97,25 +98,25 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   }
   const id = loggedContainer(context, pod, container, previous);
   const { logPath } = await context.runtime.containerStatus(id);
-  const isRunning = async (): Promise<boolean> => {
-    const status = await context.runtime.containerStatus(id).catch(() => undefined);
-    return status?.state === runningState;
-  };
-  const gone = new AbortController();
-  response.on('close', () => gone.abort());
-  const chunks = readContainerLog(logPath, options, isRunning, gone.signal);
-  const first = await chunks.next().catch((error: NodeJS.ErrnoException) => {
+  // A container goes on running while its runtime restarts.
+  const isRunning = (): Promise<boolean> =>
+    context.runtime.containerStatus(id).then(
+      ({ state }) => state === runningState,
+      (error: unknown) => !isRuntimeError(error, 'NotFound'),
+    );
+  await requireLog(logPath).catch((error: NodeJS.ErrnoException) => {
     const advice = context.runtimeName === 'docker' ? "; Docker's log-driver must be json-file" : '';
     if (error.code === 'ENOENT')
       throw new HttpError(400, `failed to try resolving symlinks in path "${logPath}": ${error.message}${advice}`);
     throw error;
   });
-  response.writeHead(200, { 'Content-Type': 'text/plain', 'Transfer-Encoding': 'chunked' });
-  response.flushHeaders();
-  if (first.done !== true) {
-    response.write(first.value);
-    for await (const chunk of chunks) if (!response.write(chunk)) await drained(response);
-  }
+  if (response.destroyed) return;
+  const gone = new AbortController();
+  response.on('close', () => gone.abort());
+  // The headers must not wait for the first line: the API server ends a request whose response has not begun in time.
+  response.writeHead(200, { 'Content-Type': 'text/plain', 'Transfer-Encoding': 'chunked' }).flushHeaders();
+  for await (const chunk of readContainerLog(logPath, options, isRunning, gone.signal))
+    if (!response.write(chunk)) await drained(response);
   response.end();
 }
 
