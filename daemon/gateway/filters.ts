@@ -92,5 +92,9 @@ export function timeoutOf({ timeouts }: RouteRule): Filters {
   );
   if (given.length === 0) return {};
   const shortest = Math.min(...given.filter((ms) => ms > 0));
-  return { responseTimeoutMs: shortest < 2 ** 31 ? shortest : 0 };
+  const timeoutMs = shortest < 2 ** 31 ? shortest : 0;
+  return { responseTimeoutMs: timeoutMs, clientTimeoutMs: timeoutMs };
 }
+
+/** A GRPCRoute has no field for timeouts, and gRPC clients set deadlines of their own. Its streams may idle as long as a WebSocket. */
+export const grpcTimeouts: Filters = { responseTimeoutMs: 3_600_000, clientTimeoutMs: 3_600_000 };

@@ -15,7 +15,7 @@ import { errorMessage } from '../lib/errors.ts';
 import type { BackendTlsPolicies, PolicyState } from './backend-tls.ts';
 import type { Resolver } from './certificates.ts';
 import { type Fault, isFault } from './fault.ts';
-import { filtersOf, timeoutOf } from './filters.ts';
+import { filtersOf, grpcTimeouts, timeoutOf } from './filters.ts';
 import { type Match, matchOf } from './matches.ts';
 
 export interface Rules {
@@ -115,7 +115,7 @@ export function rulesOf(route: GatewayRoute, listener: GatewayListener, context:
         const total = backends.slice(index).reduce((sum, backend) => sum + backend.weight, 0);
         const chance = weight === total ? [] : [{ type: 'chance', weight, total } as const];
         const applied = filtersOf([...filters, ...own], match.path, listener);
-        const action = { ...applied, ...timeoutOf(rule), to: applied.redirect?.status ?? to };
+        const action = { ...applied, ...(isGrpc ? grpcTimeouts : timeoutOf(rule)), to: applied.redirect?.status ?? to };
         return { ...match, conditions: [...match.conditions, ...chance], action };
       }),
     );

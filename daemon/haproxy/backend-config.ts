@@ -1,5 +1,6 @@
 import { clientAuthRules } from './client-auth.ts';
 import { changeableHeader, checked, cidr, digest, fieldName, format, hex, integer, pemFile, word } from './encoding.ts';
+import { tooLargePage, tooLargeRule } from './limit-hints.ts';
 import { requestLoopRules, streamLoopRules } from './loops.ts';
 import { retryRules } from './retries.ts';
 import {
@@ -16,11 +17,14 @@ import {
   type Upstream,
 } from './routing.ts';
 import { type ScriptStep, stepRules } from './script.ts';
+import { longClientTimeoutMs, timeoutRules } from './timeouts.ts';
 
 /** A `backend` section without its servers. */
 export interface Backend {
   readonly lines: readonly string[];
   readonly upstream?: Upstream;
+  /** Undefined: the default. */
+  readonly clientTimeoutMs?: number | undefined;
 }
 
 /** Ends the name of a backend with a body limit. Requests without a declared length go to its twin, which counts their bytes. */
@@ -78,9 +82,6 @@ export function httpsRedirectRule({ port }: { readonly port: number }): string {
   return `http-request redirect location ${location} code 308 if { var(txn.scheme) -m str http }`;
 }
 
-/** The longest timeout that HAProxy takes. */
-const foreverMs = 2 ** 31 - 1;
-const defaultTunnelMs = 3_600_000;
 /** The size limit on the HAProxy rules of one Ingress or route. Its annotations and snippets are repeated for each path. */
 const maxRuleBytes = 8 << 20;
 
@@ -138,27 +139,28 @@ export class Backends {
       return name;
     }
     const id = checked(to.id, /^[\w.:-]{1,400}$/, 'Service');
-    const variant = `${lines.join('\n')}${serverOptions(to, this.files)}`;
+    const clientTimeoutMs = longClientTimeoutMs(action);
+    const variant = `${lines.join('\n')}${serverOptions(to, this.files)}${clientTimeoutMs ?? ''}`;
     const name = `${id}${variant === '' ? '' : `.${digest(variant)}`}${maxBodyBytes === undefined ? '' : limitedSuffix}`;
     if (to.external) lines.unshift(...requestLoopRules(answer(508)));
     lines.push(...retryRules);
-    this.backends.set(name, { lines, upstream: to });
+    this.backends.set(name, { lines, upstream: to, clientTimeoutMs });
     if (maxBodyBytes !== undefined) {
       this.usesLua = true;
-      const page = this.#file('http', ['HTTP/1.1 413 Payload Too Large', 'content-length: 0', 'connection: close', '']);
+      const page = this.#file('http', tooLargePage);
       const counting = [
         `http-request set-var(txn.max_body) int(${maxBodyBytes})`,
         'filter lua.body-limit',
         `errorfile 400 ${page}`,
       ];
-      this.backends.set(name + countingSuffix, { lines: [...counting, ...lines], upstream: to });
+      this.backends.set(name + countingSuffix, { lines: [...counting, ...lines], upstream: to, clientTimeoutMs });
     }
     return name;
   }
 
   #rules(action: Action): string[] {
     const { allow, deny, httpsRedirect, rateLimit, cors, maxBodyBytes, basicAuth, externalAuth } = action;
-    const { redirect, rewrite, affinity, connectTimeoutMs, responseTimeoutMs } = action;
+    const { redirect, rewrite, affinity } = action;
     const lines: string[] = [];
     if (allow) lines.push(`${answer(403)} unless ${this.#clientIn(allow)}`);
     if (deny) lines.push(`${answer(403)} if ${this.#clientIn(deny)}`);
@@ -168,7 +170,7 @@ export class Backends {
     if (cors) lines.push(...corsRules(cors));
     if (maxBodyBytes !== undefined) {
       const limit = integer(maxBodyBytes, 1, Number.MAX_SAFE_INTEGER);
-      lines.push(`${answer(413)} if { req.hdr_val(content-length) gt ${limit} }`);
+      lines.push(`${tooLargeRule} if { req.hdr_val(content-length) gt ${limit} }`);
     }
     lines.push(...this.#steps('http-request', action.script?.beforeAuth));
     if (basicAuth) lines.push(...this.#basicAuth(basicAuth));
@@ -204,12 +206,7 @@ export class Backends {
         `http-after-response replace-header set-cookie ${word(`^(${affinity.cookie}(?:-backend)?=(?!.*; Secure).*)`)} ${word('\\1; Secure')} if { ssl_fc }`,
       );
     }
-    if (connectTimeoutMs !== undefined) lines.push(`timeout connect ${integer(connectTimeoutMs, 1)}ms`);
-    if (responseTimeoutMs !== undefined) {
-      const timeoutMs = integer(responseTimeoutMs) || foreverMs;
-      lines.push(`timeout server ${timeoutMs}ms`, `timeout tunnel ${Math.max(timeoutMs, defaultTunnelMs)}ms`);
-    }
-    return lines;
+    return [...lines, ...timeoutRules(action)];
   }
 
   #steps(phase: string, steps: readonly ScriptStep[] | undefined): string[] {

@@ -3,11 +3,13 @@ import { challengeMap, challengeMapName, challengeRules } from './acme-challenge
 import { answer, type Backend, Backends, httpsRedirectRule, serverOptions } from './backend-config.ts';
 import { digest, socketName, word } from './encoding.ts';
 import { forwardingRules, trustedFile } from './forwarding-headers.ts';
+import { timedOutRule } from './limit-hints.ts';
 import { luaSource } from './lua.ts';
 import { routeLookup } from './route-lookup.ts';
 import type { Routing } from './routing.ts';
 import { type Slots, slotName, socketAddress } from './slots.ts';
 import { Sockets } from './sockets.ts';
+import { clientTimeoutRules, defaultTimeouts } from './timeouts.ts';
 
 export interface HaproxySettings {
   readonly socket: string;
@@ -66,6 +68,17 @@ function unmatchedRedirects({ listeners }: Routing): string[] {
   return [`${httpsRedirectRule(listener.httpsRedirect)} { var(txn.port) -m str ${socketName(listener)} }`];
 }
 
+const defaultLines = [
+  'mode http',
+  'balance roundrobin',
+  ...defaultTimeouts,
+  'option idle-close-on-response',
+  'option redispatch 1',
+  'retries 3',
+  'retry-on conn-failure empty-response',
+];
+const defaultsName = (clientTimeoutMs: number): string => `client-timeout.${clientTimeoutMs}`;
+
 const section = (title: string, lines: readonly string[]): string => `${[title, ...lines].join('\n  ')}\n\n`;
 const mapText = (entries: ReadonlyMap<string, string>): string =>
   [...entries].map(([key, value]) => `${key} ${value}\n`).join('');
@@ -83,6 +96,7 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
   if (trustedProxies.length > 0) files.set('trusted.acl', trustedFile(trustedProxies));
   if (backends.usesLua) files.set('balsa.lua', luaSource);
 
+  const clientTimeouts = new Set([...backends.backends.values()].flatMap((one) => one.clientTimeoutMs ?? []));
   const sections = [
     section('# Written by balsad; changes are lost.\nglobal', [
       `stats socket ${word(socket)} mode 600 level admin expose-fd listeners`,
@@ -104,20 +118,11 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
       ...(user === undefined ? [] : [`uid ${user.uid}`, `gid ${user.gid}`]),
       ...(backends.usesLua ? ['lua-load-per-thread balsa.lua'] : []),
     ]),
-    section('defaults', [
-      'mode http',
-      'balance roundrobin',
-      'timeout connect 2s',
-      'timeout client 60s',
-      'timeout server 60s',
-      'timeout tunnel 1h',
-      'timeout http-request 30s',
-      'timeout http-keep-alive 60s',
-      'option idle-close-on-response',
-      'option redispatch 1',
-      'retries 3',
-      'retry-on conn-failure empty-response',
-    ]),
+    // A section that names no `defaults` inherits the last one.
+    ...[...clientTimeouts]
+      .sort()
+      .map((ms) => section(`defaults ${defaultsName(ms)}`, [...defaultLines, ...clientTimeoutRules(ms)])),
+    section('defaults', defaultLines),
     metricsPort === 0
       ? ''
       : section('frontend metrics', [
@@ -130,6 +135,7 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
       ? ''
       : section('frontend ingress', [
           ...httpBinds,
+          timedOutRule,
           ...forwardingRules(trustedProxies, settings.proxyProtocol),
           ...(settings.accessLog ? accessLogRules : []),
           ...(settings.challenges ? challengeRules : []),
@@ -151,13 +157,14 @@ export function haproxyConfig(routing: Routing, settings: HaproxySettings): Hapr
 export function configFiles(config: HaproxyConfig, slots: ReadonlyMap<string, Slots>): ReadonlyMap<string, string> {
   const files = new Map(config.files);
   for (const [name, entries] of config.maps) files.set(name, mapText(entries));
-  const backends = [...config.backends].map(([name, { lines, upstream }]) => {
+  const backends = [...config.backends].map(([name, { lines, upstream, clientTimeoutMs }]) => {
     const options = upstream === undefined ? '' : serverOptions(upstream);
     const servers = (slots.get(name) ?? []).map(
       (endpoint, index) =>
         `server ${slotName(index)} ${endpoint === undefined ? '127.0.0.1:9 disabled' : socketAddress(endpoint)}${options}`,
     );
-    return section(`backend ${name}`, [...lines, ...servers]);
+    const inherits = clientTimeoutMs === undefined ? '' : ` from ${defaultsName(clientTimeoutMs)}`;
+    return section(`backend ${name}${inherits}`, [...lines, ...servers]);
   });
   return files.set('haproxy.cfg', files.get('haproxy.cfg') + backends.join(''));
 }

@@ -204,6 +204,8 @@ export interface Action extends Guards {
   readonly connectTimeoutMs?: number;
   /** How long the upstream may be silent. 0: for ever. */
   readonly responseTimeoutMs?: number;
+  /** How long the client may be silent in the middle of its request, if that is longer than the default. 0: for ever. */
+  readonly clientTimeoutMs?: number;
   /** An upstream, or the status to answer with. */
   readonly to: Upstream | number;
 }

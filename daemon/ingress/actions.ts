@@ -107,7 +107,7 @@ export function proxyFilters(settings: Settings, scope: string, path: string): F
     ...(settings['proxy-buffer-size'] && { maxHeaderBytes: settings['proxy-buffer-size'] }),
     ...(settings.affinity && { affinity: affinity(settings, path) }),
     ...(connect !== undefined && { connectTimeoutMs: connect * 1000 }),
-    ...(silence > 0 && { responseTimeoutMs: response * 1000 }),
+    ...(silence > 0 && { responseTimeoutMs: response * 1000, clientTimeoutMs: silence * 1000 }),
     requestHeaders: [
       ...set('host', settings['upstream-vhost']),
       ...set('x-forwarded-prefix', settings['x-forwarded-prefix']),

@@ -61,7 +61,7 @@ export const paths = {
   /** The full run repeats these on the other stacks, because Balsa configures containerd and HAProxy by their version. */
   everyStack: [
     ...below('test/integration', 'api/large-writes. installation/tour. daemon/restart.'),
-    ...below('test/integration/ingress', 'ingress connections.'),
+    ...below('test/integration/ingress', 'ingress connections. long-requests.'),
     ...below('test/integration/kubelet', 'kubelet registry. host-containerd.'),
     ...below('test/integration/store', 'store- replicated-store.'),
   ],

@@ -118,7 +118,7 @@ function notFound({ route, visit: { path, backend }, url, reply, facts }: Answer
   };
 }
 
-function failed({ visit: { backend, addresses, port }, url, reply, facts }: Answered): Finding | undefined {
+function failed({ route, visit: { backend, addresses, port }, url, reply, facts }: Answered): Finding | undefined {
   const { status, failure, code } = reply;
   if (status !== undefined && status < 400) return undefined;
   const summary = `GET ${url} ${status ? `answers ${status}` : `fails: ${failure}`}`;
@@ -136,10 +136,13 @@ function failed({ visit: { backend, addresses, port }, url, reply, facts }: Answ
   const pod = backend && backendEndpoint(backend, facts)?.pod;
   if (status === 503 && !pod)
     return { ...found, next: `give its backend ${backend?.name ?? 'Service'} a ready endpoint` };
+  const timeout =
+    route.kind === 'Ingress' ? 'the annotation nginx.ingress.kubernetes.io/proxy-read-timeout' : "the rule's timeouts";
+  const patience = status === 504 ? `if the backend needs longer to answer, raise ${timeout}; otherwise ` : '';
   const protocol =
     status === 502 ? "if the backend speaks gRPC or HTTP/2, set appProtocol on the Service's port; otherwise " : '';
   const command = pod && commandFor(pod, 'balsactl logs', pod.metadata.name);
-  return { ...found, next: protocol + requestAdvice(status), command };
+  return { ...found, next: patience + protocol + requestAdvice(status), command };
 }
 
 function urlOf({ tls, host, addresses, port, path }: Visit): URL {
