@@ -17,6 +17,7 @@ import { byteText } from '../codec/byte-text.ts';
 import type { Discovery, ForeignVersion } from '../discovery/discovery.ts';
 import type { Egress } from '../egress/egress.ts';
 import type { PathContext } from '../filters/handler-chain.ts';
+import { isConnection } from '../filters/request-info.ts';
 import { getText } from '../http/get-text.ts';
 import { sendText } from '../http/response.ts';
 import { passThrough, passUpgrade } from '../kubelet/pass-through.ts';
@@ -160,6 +161,7 @@ export class Aggregator {
         'x-forwarded-uri': info.path,
       },
     };
+    exchange.isLongRunning = isConnection(info);
     const upgrade = exchange.headers.upgrade !== undefined && exchange.http1?.head !== undefined;
     await (upgrade ? passUpgrade(exchange, upstream) : passThrough(exchange, upstream));
     return true;

@@ -91,7 +91,7 @@ export class HandlerChain {
       const publicText = this.#options.publicTexts?.get(info.path);
       if (publicText !== undefined) return sendText(exchange, 200, publicText());
       deadline = setTimeout(() => {
-        if (exchange.status !== 0) return;
+        if (exchange.status !== 0 || exchange.isLongRunning) return;
         observeTermination(info, 504, isServed);
         sendError(exchange, timedOut());
         dropUnfinishedBody(exchange);

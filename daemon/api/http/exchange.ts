@@ -61,6 +61,8 @@ export interface Exchange {
   sentBytes: number;
   /** Milliseconds for which the request waited for others: for its turn, and for webhooks. */
   waitedMs: number;
+  /** The response may take any time to begin, as for a long poll through a proxy: `--request-timeout` no longer applies. */
+  isLongRunning?: boolean;
   /** How priority and fairness sorted it: every response says so. */
   flow?: { readonly schemaUid: string; readonly level: { readonly uid: string } };
   /** The HTTP/1.1 pair, for passing a connection through. */

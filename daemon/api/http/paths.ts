@@ -53,6 +53,7 @@ export function createPathHandler(services: PathServices): PathHandler {
     [
       profilePath,
       async ({ exchange, info }) => {
+        exchange.isLongRunning = true;
         const profile = await cpuProfile(integerParameter(info.query, 'seconds'));
         const headers = commonHeaders(exchange);
         headers['Content-Disposition'] = 'attachment; filename="balsad.cpuprofile"';

@@ -238,6 +238,8 @@ export class Connector {
     const question = exchange.url.indexOf('?');
     const query = question === -1 ? '' : exchange.url.slice(question);
     const path = `${request.rest === '' ? '/' : request.rest}${query}`;
+    // An application may take any time to answer. A kubelet, which alone gets our credentials, answers at once or hangs.
+    exchange.isLongRunning = target.agent === undefined;
     if (exchange.headers.upgrade !== undefined && exchange.http1?.head !== undefined) {
       return passUpgrade(exchange, { ...target, path });
     }
