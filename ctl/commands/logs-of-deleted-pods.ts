@@ -25,6 +25,7 @@ export async function printKeptLogs(
   reference: string,
   { namespace, container, tailLines, sinceSeconds }: Omit<LogsRequest, 'pod'>,
   write: (line: LogLine) => void,
+  isWanted: (log: KeptLog) => boolean = () => true,
 ): Promise<boolean> {
   const workload = await workloadOf(client, reference, namespace);
   const { logs, warnings } = await readKeptLogs(client, namespace, podNameIn(reference)).catch((error: unknown) => {
@@ -35,7 +36,9 @@ export async function printKeptLogs(
   });
   const isRecent = ({ finishedAt }: KeptLog): boolean =>
     sinceSeconds === undefined || Date.parse(finishedAt) > Date.now() - Number(sinceSeconds) * 1000;
-  const own = logs.filter((log) => isLogOf(workload, log) && ['', log.container].includes(container) && isRecent(log));
+  const own = logs
+    .filter(isWanted)
+    .filter((log) => isLogOf(workload, log) && ['', log.container].includes(container) && isRecent(log));
   const newest = own.filter(
     (log, index) => log.pod === own[0]?.pod && own.findIndex((one) => one.container === log.container) === index,
   );

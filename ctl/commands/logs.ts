@@ -1,14 +1,18 @@
 import type { Command } from 'commander';
-import type { ControlClient, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { ControlClient, KeptLog, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import { isNotFound } from '../client/errors.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { defaultContainer, NoSelectorError, podNameIn, selectorOf } from '../objects/pod-choice.ts';
+import { describeRun, failureOf } from '../objects/log-choice.ts';
+import { defaultContainerOf, NoSelectorError, podIfReadable, podNameIn } from '../objects/pod-choice.ts';
 import { asFacts, behindNames, chunksOf, type LogLine, linesOf, podsLogs } from '../objects/pod-logs.ts';
 import { coloured } from '../output/colours.ts';
 import { type OutputFlags, outputOption, streamItem } from '../output/output.ts';
+import { escapeControls } from '../output/terminal.ts';
 import { printKeptLogs } from './logs-of-deleted-pods.ts';
+import { podsOfWorkload, type WorkloadPods } from './logs-of-workloads.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
 interface LogsFlags extends OutputFlags {
@@ -30,8 +34,21 @@ function wholeNumber(flag: string, value: string | undefined): bigint | undefine
 
 type Request = Omit<LogsRequest, 'pod'>;
 
+const note = (text: string): void => void process.stderr.write(`${escapeControls(text)}\n`);
+
+/** A pod's name gives the log that kubectl gives. If the pod's trouble is in another log, this says in which. */
+function pointToFailure(pod: Pod, container: string): void {
+  const run = failureOf(pod, Date.now());
+  if (run === undefined || (run.status.name === container && !run.isPrevious)) return;
+  const { name, namespace } = pod.metadata;
+  const flags = `-n ${namespace} -c ${run.status.name}${run.isPrevious ? ' --previous' : ''}`;
+  note(`To see ${describeRun(run)}: balsactl logs ${name} ${flags}`);
+}
+
 async function printPodLog(client: ControlClient, pod: string, request: Request, flags: LogsFlags): Promise<void> {
-  const container = request.container || (await defaultContainer(client, request.namespace, pod));
+  const object = request.container === '' ? await podIfReadable(client, request.namespace, pod) : undefined;
+  const container = request.container || defaultContainerOf(object);
+  if (object !== undefined && !request.previous) pointToFailure(object, container);
   const chunks = chunksOf(client, { ...request, pod, container });
   if (!flags.output) for await (const chunk of chunks) process.stdout.write(chunk);
   else
@@ -47,13 +64,20 @@ async function printLogs(client: ControlClient, object: string | undefined, requ
     const text = flags.output ? streamItem(flags, asFacts(line, timestamps)) : named(line);
     process.stdout.write(process.stdout.isTTY ? text : Buffer.from(text));
   };
-  const printKept = async () => object !== undefined && (await printKeptLogs(client, object, request, writer(false)));
+  const printKept = async (isWanted?: (log: KeptLog) => boolean) =>
+    object !== undefined && (await printKeptLogs(client, object, request, writer(false), isWanted));
 
   try {
     if (pod !== undefined) return await printPodLog(client, pod, request, flags);
-    const labelSelector = flags.selector ?? (await selectorOf(client, object ?? '', namespace));
-    const output = { write: writer(request.timestamps), error: (line: string) => process.stderr.write(line) };
-    await podsLogs(client, { namespace, labelSelector }, request, { ...output, printKept });
+    const selection: WorkloadPods =
+      object === undefined
+        ? { namespace, labelSelector: flags.selector ?? '', isWorkload: false }
+        : await podsOfWorkload(client, object, namespace);
+    if (selection.isOfLaterJob && !request.follow && (await printKept(selection.isOfLaterJob))) return;
+
+    for (const text of selection.notes ?? []) note(text);
+    const output = { write: writer(request.timestamps), error: (line: string) => note(line.trimEnd()) };
+    await podsLogs(client, selection, request, { ...output, printKept });
   } catch (error) {
     if (!(isNotFound(error) || error instanceof NoSelectorError) || !(await printKept())) throw error;
   }
@@ -64,7 +88,7 @@ export function addLogs(program: Command): void {
   program
     .command('logs [object] [container]')
     .description(
-      'print the logs of a pod, or of all pods of a deployment/name, service/name or -l labels (kubectl logs picks one pod, and adds no names)',
+      'print the logs of a pod, or of all pods of a workload such as deployment/name, a service/name or -l labels, with the failing ones last (kubectl logs picks one pod, and adds no names)',
     )
     .addOption(new NamespaceOption())
     .option('-l, --selector <labels>', 'all pods with these labels')

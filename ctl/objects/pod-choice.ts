@@ -2,6 +2,7 @@
 import { status } from '@grpc/grpc-js';
 import { isPodReady } from '../../daemon/apimachinery/conditions.ts';
 import { type Labels, labelSelectorMatcher, matchLabels } from '../../daemon/apimachinery/label-selector.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../daemon/apimachinery/types/meta-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
@@ -15,9 +16,8 @@ export const podNameIn = (reference: string): string | undefined =>
 export class NoSelectorError extends Error {}
 
 /** Returns the label selector by which a workload or a Service finds its pods. */
-export async function selectorOf(client: ControlClient, reference: string, namespace: string): Promise<string> {
-  const object = parseReference(reference, undefined, namespace);
-  const { kind, spec } = await get<{ kind: string; spec?: { selector?: Labels & LabelSelector } }>(client, object);
+export function podSelectorOf(object: KubernetesObject, reference: string): string {
+  const { kind, spec } = object as { kind: string; spec?: { selector?: Labels & LabelSelector } };
   const isPlainMap = kind === 'Service' || kind === 'ReplicationController';
   const selector = (isPlainMap ? matchLabels(spec?.selector) : labelSelectorMatcher(spec?.selector)).toString();
   if (selector === '') throw new NoSelectorError(`${reference} selects no pods by labels: name a pod`);
@@ -31,7 +31,8 @@ const rank = (pod: Pod): number =>
 export async function choosePod(client: ControlClient, reference: string, namespace: string): Promise<string> {
   const name = podNameIn(reference);
   if (name !== undefined) return name;
-  const labelSelector = await selectorOf(client, reference, namespace);
+  const workload = await get<KubernetesObject>(client, parseReference(reference, undefined, namespace));
+  const labelSelector = podSelectorOf(workload, reference);
   const pods = await list<Pod>(client, { resource: 'pods', namespace, labelSelector });
   const created = ({ metadata }: Pod): number => Date.parse(metadata.creationTimestamp ?? '');
   const [best] = [...pods].sort((a, b) => rank(b) - rank(a) || created(a) - created(b));
@@ -40,16 +41,21 @@ export async function choosePod(client: ControlClient, reference: string, namesp
   return best.metadata.name ?? '';
 }
 
-/**
- * Returns the container that the pod's default-container annotation names, or else the pod's first container. Returns
- * an empty string if the user may not read the pod, which leaves the choice to the server.
- */
-export async function defaultContainer(client: ControlClient, namespace: string, name: string): Promise<string> {
-  const pod = await get<Pod>(client, { resource: 'pods', namespace, name }).catch((error: unknown) => {
-    // A user may be allowed to use pods/log or pods/exec, but not to get the pod.
+/** Returns undefined if the user may not read the pod, who may still be allowed to use pods/log or pods/exec. */
+export const podIfReadable = (client: ControlClient, namespace: string, name: string): Promise<Pod | undefined> =>
+  get<Pod>(client, { resource: 'pods', namespace, name }).catch((error: unknown) => {
     if (hasCode(error, status.PERMISSION_DENIED)) return undefined;
     throw error;
   });
+
+export const defaultContainer = async (client: ControlClient, namespace: string, name: string): Promise<string> =>
+  defaultContainerOf(await podIfReadable(client, namespace, name));
+
+/**
+ * Returns the container that the pod's default-container annotation names, or else the pod's first container. Returns
+ * an empty string without a pod, which leaves the choice to the server.
+ */
+export function defaultContainerOf(pod: Pod | undefined): string {
   const names = pod?.spec?.containers.map((container) => container.name) ?? [];
   const annotated = pod?.metadata.annotations?.['kubectl.kubernetes.io/default-container'] ?? '';
   if (names.includes(annotated)) return annotated;

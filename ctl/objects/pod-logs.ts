@@ -1,8 +1,9 @@
-import { statusesOf } from '../../daemon/apimachinery/pod-containers.ts';
-import type { ContainerStatus, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { endsWithin, sleepUnlessAborted } from '../../daemon/lib/bounded-wait.ts';
 import type { ControlClient, LogsRequest, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { messageOf } from '../client/errors.ts';
 import { type Colour, colourNames, paint } from '../output/colours.ts';
+import { type ChoiceOptions, chooseRuns, type Run, startedContainers } from './log-choice.ts';
 import { list, noneFound, watch } from './objects.ts';
 
 /** Cuts what arrives into whole lines; what is left at the end is a line too. */
@@ -21,13 +22,6 @@ export async function* chunksOf(client: ControlClient, request: LogsRequest): As
   for await (const { chunk } of client.logs(request) as unknown as AsyncIterable<LogsResponse>) yield chunk;
 }
 
-/** Returns the containers that have a log. One that waits for its restart has that of its last run. */
-function startedContainers(pod: Pod, wanted: string): readonly ContainerStatus[] {
-  return statusesOf(pod)
-    .filter(({ name }) => wanted === '' || name === wanted)
-    .filter(({ state, lastState }) => state?.running ?? state?.terminated ?? lastState?.terminated);
-}
-
 function whyNoLog({ metadata: { name, namespace }, spec, status }: Pod, wanted: string): string {
   const containers = [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])].map((each) => each.name);
   if (wanted !== '' && !containers.includes(wanted))
@@ -37,7 +31,14 @@ function whyNoLog({ metadata: { name, namespace }, spec, status }: Pod, wanted: 
   return `pod ${name} is waiting to start (${reason}), and has no log yet: balsactl why pod/${name} -n ${namespace}\n`;
 }
 
-export type PodSelection = Pick<LogsRequest, 'namespace'> & { readonly labelSelector: string };
+export interface PodSelection extends Pick<ChoiceOptions, 'job'> {
+  readonly namespace: string;
+  readonly labelSelector: string;
+  /** False for `-l`. */
+  readonly isWorkload: boolean;
+  /** The pods that `--follow` adds. Default: those of `labelSelector`. */
+  readonly later?: { readonly labelSelector: string; readonly includes: (pod: Pod) => Promise<boolean> };
+}
 
 export interface LogLine {
   readonly pod: string;
@@ -62,9 +63,27 @@ export function asFacts({ line, ...from }: LogLine, timestamps: boolean): object
   return space < 0 ? { ...from, line } : { ...from, time: line.slice(0, space), line: line.slice(space + 1) };
 }
 
+/** How long a log that stalls, as on a lost node, holds up the logs that are to follow it. */
+const stallMs = 2000;
+
+/** Each run of a container has a log of its own, and a StatefulSet's new pod has the name of the old one. */
+const keyOf = ({ pod, status }: Run): string => `${pod.metadata.uid}/${status.name}/${status.restartCount}`;
+
+/** The runs of the selected pods, now and later. A run comes again with each change of its pod. */
+async function* watchRuns(client: ControlClient, selection: PodSelection, container: string): AsyncGenerator<Run> {
+  const { namespace, later } = selection;
+  const { labelSelector } = later ?? selection;
+  // The API server ends every watch after a while.
+  for (; ; await sleepUnlessAborted(1000, undefined))
+    for await (const { type, object: pod } of watch<Pod>(client, { resource: 'pods', namespace, labelSelector })) {
+      if (!['ADDED', 'MODIFIED'].includes(type) || (await later?.includes(pod)) === false) continue;
+      for (const status of startedContainers(pod, container)) yield { pod, status, isPrevious: false };
+    }
+}
+
 /**
- * The output of every container of the pods with these labels, a line at a time. When it follows, pods that start
- * meanwhile are added. One that fails says so and does not end the others.
+ * The output of every container of the selected pods, a line at a time. When it follows, pods that start meanwhile are
+ * added. One that fails says so and does not end the others.
  */
 export async function podsLogs(
   client: ControlClient,
@@ -72,29 +91,63 @@ export async function podsLogs(
   request: Omit<LogsRequest, 'pod' | 'namespace'>,
   output: { write(line: LogLine): void; error(line: string): void; printKept?(): Promise<boolean> },
 ): Promise<void> {
-  const begun = new Map<string, Promise<void>>();
-  const show = async (pod: string, container: string): Promise<void> => {
+  const { namespace, labelSelector, job, isWorkload } = selection;
+  const shown: Promise<void>[] = [];
+  const begun = new Set<string>();
+  let lines = 0;
+  const show = async (run: Run, change: Partial<LogsRequest>): Promise<void> => {
+    const [pod, container] = [run.pod.metadata.name ?? '', run.status.name];
     try {
-      const chunks = chunksOf(client, { ...request, namespace: selection.namespace, pod, container });
-      for await (const line of linesOf(chunks)) output.write({ pod, container, line });
+      for await (const line of linesOf(chunksOf(client, { ...request, namespace, pod, container, ...change }))) {
+        output.write({ pod, container, line });
+        lines++;
+      }
     } catch (error) {
       output.error(`[${pod}/${container}]: ${messageOf(error)}\n`);
     }
   };
-  const begin = (pod: Pod): void => {
-    for (const { name, restartCount } of startedContainers(pod, request.container)) {
-      // Each run of a container has a log of its own, and a StatefulSet's new pod has the name of the old one.
-      const key = `${pod.metadata.uid}/${name}/${restartCount}`;
-      if (!begun.has(key)) begun.set(key, show(pod.metadata.name ?? '', name));
+  const begin = (run: Run, change: Partial<LogsRequest> = {}): Promise<void> => {
+    begun.add(keyOf(run));
+    const showing = show(run, { ...(run.isPrevious && { previous: true, follow: false }), ...change });
+    shown.push(showing);
+    return showing;
+  };
+  const untilEndedOrStalled = async (showing: Promise<unknown>): Promise<void> => {
+    for (let before = -1; before !== lines; ) {
+      before = lines;
+      if (await endsWithin(stallMs, showing)) return;
     }
   };
-  const pods = { resource: 'pods', ...selection };
-  const present = await list<Pod>(client, pods);
-  if (present.length === 0 && !(await output.printKept?.())) output.error(noneFound(selection));
-  for (const pod of present) {
-    if (startedContainers(pod, request.container).length === 0) output.error(whyNoLog(pod, request.container));
-    begin(pod);
+
+  const present = await list<Pod>(client, { resource: 'pods', namespace, labelSelector });
+  const withoutLog = present.filter((pod) => startedContainers(pod, request.container).length === 0);
+  const hasKept = withoutLog.length === present.length && (await output.printKept?.());
+  if (present.length === 0 && !hasKept) output.error(noneFound({ namespace }));
+
+  const { others, last, reason } = chooseRuns(present, { ...request, job, addsCrashes: isWorkload, now: Date.now() });
+  const othersShown = Promise.all(others.map((run) => begin(run)));
+  if (!request.follow) await untilEndedOrStalled(othersShown);
+  const isSeveral = others.length > 0 || new Set(last.map(keyOf)).size > 1;
+  for (const run of last) {
+    // The note comes directly before the lines that it describes.
+    if (last.find((one) => keyOf(one) === keyOf(last.at(-1) ?? run)) === run)
+      output.error(`Showing ${isSeveral && !request.follow ? 'last: ' : ''}${reason}\n`);
+    const showing = begin(run);
+    if (!request.follow || run.isPrevious || run.status.state?.running === undefined)
+      await untilEndedOrStalled(showing);
   }
-  if (request.follow) for await (const { object } of watch<Pod>(client, pods)) begin(object);
-  await Promise.all(begun.values());
+
+  // A new pod that cannot start is often what the reader is after, so no log pushes this off the screen.
+  for (const pod of withoutLog) output.error(whyNoLog(pod, request.container));
+
+  if (request.follow) {
+    // With --previous, the containers that have never restarted were left out on purpose.
+    for (const pod of present)
+      for (const status of startedContainers(pod, request.container))
+        begun.add(keyOf({ pod, status, isPrevious: false }));
+    // --tail is for what was written before the command began. A later run is shown from its first line.
+    for await (const run of watchRuns(client, selection, request.container))
+      if (!begun.has(keyOf(run))) void begin(run, { tailLines: undefined });
+  }
+  await Promise.all(shown);
 }

@@ -1,8 +1,11 @@
 // Gives balsactl and the real kubectl the same command lines.
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { get } from 'node:https';
 import { join } from 'node:path';
 import { startCluster } from 'balsa/testing';
 import t from 'tap';
+import { parse } from 'yaml';
 import { connect } from '../../../ctl/client/connection.ts';
 import { explainFailure } from '../../../ctl/command-line/exit-codes.ts';
 import { withKubectlForms } from '../../../ctl/commands/kubectl-forms.ts';
@@ -177,6 +180,73 @@ t.test("a workload's logs are never empty without a reason", async (t) => {
   t.match((await balsactl('logs deploy/unpulled')).err, /is waiting to start \(\w*ImagePull\w*\)/);
   t.match((await balsactl('logs deploy/web -c typo')).err, 'has no container typo, only main');
   t.match((await balsactl('logs -l app=none')).err, 'No resources found in default namespace.');
+});
+
+t.test('the response to logs --follow begins before the first line, so no timeout ends it', async (t) => {
+  const config = parse(cluster.kubeconfig);
+  const [ca, cert, key] = [
+    config.clusters[0].cluster['certificate-authority-data'],
+    config.users[0].user['client-certificate-data'],
+    config.users[0].user['client-key-data'],
+  ].map(atob);
+  const url = `${cluster.server}/api/v1/namespaces/default/pods/db-0/log?container=main&follow=true`;
+  const [response] = await once(get(url, { ca, cert, key, agent: false }), 'response');
+  t.equal(response.statusCode, 200);
+  await cluster.simulate('pod/db-0', { container: 'main', output: 'at last' });
+  t.equal(String(await once(response, 'data')), 'at last\n');
+  response.destroy();
+});
+
+t.test("a workload's logs end with the run that matters, and stderr names it", async (t) => {
+  const simulating = (simulation: object) => ({ annotations: { 'balsa.io/simulate': JSON.stringify(simulation) } });
+  const containers = [{ name: 'main', image: 'demo' }];
+  const jobSpec = (simulation: object, more = {}) => ({
+    backoffLimit: 0,
+    template: { metadata: simulating(simulation), spec: { restartPolicy: 'Never', containers, ...more } },
+  });
+  const [cronJob] = await cluster.apply({
+    apiVersion: 'batch/v1',
+    kind: 'CronJob',
+    metadata: { name: 'nightly' },
+    spec: { schedule: '0 0 1 1 *', suspend: true, jobTemplate: { spec: jobSpec({}) } },
+  });
+  t.match(await balsactl('logs cronjob/nightly'), { code: 1, err: 'cronjob/nightly has no Job' });
+  const owner = {
+    apiVersion: 'batch/v1',
+    kind: 'CronJob',
+    name: 'nightly',
+    uid: cronJob.metadata.uid,
+    controller: true,
+  };
+  const runJob = async (name: string, spec: object, end: string) => {
+    await cluster.apply({ apiVersion: 'batch/v1', kind: 'Job', metadata: { name, ownerReferences: [owner] }, spec });
+    await cluster.waitFor(`job/${name}`, end);
+  };
+
+  const initContainers = [{ name: 'setup', image: 'demo' }];
+  await runJob('nightly-1', jobSpec({ container: 'setup', exitCode: 3, output: 'no' }, { initContainers }), 'Failed');
+  t.match(await balsactl('logs cronjob/nightly'), {
+    code: 0,
+    out: /^\[nightly-1-\w+\/setup\] no\n$/,
+    err: /job\/nightly-1, .* has failed\n.*init container setup of pod nightly-1-\w+, which ended with exit code 3/,
+  });
+  const [failed] = await cluster.get('pods', { labelSelector: 'job-name=nightly-1' });
+  t.match((await balsactl(`logs ${failed.metadata.name}`)).err, /balsactl logs nightly-1-\w+ -n default -c setup\n/);
+
+  await runJob('nightly-2', jobSpec({ output: 'done' }), 'Complete');
+  t.match(await balsactl('logs cronjob/nightly'), {
+    out: /^\[nightly-2-\w+\/main\] done\n$/,
+    err: 'An earlier Job has failed: balsactl logs job/nightly-1 -n default',
+  });
+
+  await cluster.apply(workload('rolled', { output: 'old' }));
+  await cluster.waitFor('deployment/rolled', 'Available');
+  await cluster.apply(workload('rolled', { output: 'new', ready: false }));
+  const { err } = await eventually('the new pod has a log', async () => {
+    const result = await balsactl('logs deploy/rolled');
+    return /\] old\n.*\] new\n$/.test(result.out) && result;
+  });
+  t.match(err, /^Showing last: container main of pod rolled-.*, which is running but not ready\n$/);
 });
 
 t.test("exec, attach and port-forward choose a workload's pod", async (t) => {
