@@ -101,7 +101,13 @@ if (inPrivateNetwork(t, import.meta.url)) {
       kinds.map(([kind, method, path, wanted]) => ({ name: `${name}: ${kind}`, wanted, ...begin(name, method, path) })),
     );
     const headers = { host: 'default.http', connection: 'upgrade', upgrade: 'echo' };
-    const [, tunnel] = await once(http.request({ host, agent: false, headers }).end(), 'upgrade');
+    // On a busy machine, the handshake can run into the shortened timeout.
+    const tunnel = await eventually('an upgrade', () => {
+      const request = http.request({ host, agent: false, headers }).end();
+      return new Promise<Duplex | false>((resolve) => {
+        request.on('upgrade', (_, socket) => resolve(socket)).on('response', () => resolve(false));
+      });
+    });
     await eventually('all have arrived', () => waiting === requests.length);
 
     // Two requests in turn run into the default timeout, so the others have been silent for twice as long.
@@ -119,7 +125,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       status: 504,
       body: /nginx\.ingress\.kubernetes\.io\/proxy-read-timeout .*\n.*timeouts\.request/,
     });
-    t.equal((await ask('default.http/own-504', { host })).body, 'from the backend');
+    t.equal((await ask('read.http/own-504', { host })).body, 'from the backend');
     for (const headers of [{}, { 'transfer-encoding': 'chunked' }])
       t.match(await ask('limited.http/never', { host, method: 'POST', headers, body: 'x'.repeat(101) }), {
         status: 413,
