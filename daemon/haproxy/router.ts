@@ -172,6 +172,10 @@ export class Router {
     return this.#loop.problem ?? this.#trouble;
   }
 
+  haproxyVersion(): string | undefined {
+    return this.#haproxy.version;
+  }
+
   /** Why HAProxy does not answer. */
   silence(): string | undefined {
     return this.#haproxy.silence();

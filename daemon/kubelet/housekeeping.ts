@@ -1,3 +1,4 @@
+import type { FillingDisk } from '../apimachinery/balsa/low-space.ts';
 import { findFileSystems } from '../host/file-systems.ts';
 import { namesIn, removeTree } from '../host/files.ts';
 import { podDirectory } from '../host/pod-directory.ts';
@@ -25,6 +26,7 @@ import { removeDeadLogLinks, removeLogsOf } from './pod-logs.ts';
 import type { PodLifecycleEvents } from './pods/lifecycle-events.ts';
 import type { PodWorkers } from './pods/pod-workers.ts';
 import { traitsOf } from './runtime-traits.ts';
+import { SpaceWatch, spaceOf } from './volumes/space-watch.ts';
 
 /** How long a run of an overlapping chore holds up the next one, and any run the stop. */
 const choreWaitMs = 3000;
@@ -72,9 +74,14 @@ export class Housekeeping {
   readonly #stuck = new Set<string>();
   readonly #removing = new Set<string>();
   readonly #stopping = new AbortController();
+  #space: SpaceWatch | undefined;
 
   constructor(options: HousekeepingOptions) {
     this.#options = options;
+  }
+
+  get fillingDisks(): FillingDisk[] {
+    return [...this.#options.health.fillingDisks, ...(this.#space?.fillingDisks ?? [])];
   }
 
   start(): void {
@@ -123,6 +130,13 @@ export class Housekeeping {
       },
       userOf: (directory) => podsUsingDirectory(workers, directory)[0]?.metadata.name,
     });
+    const space = new SpaceWatch({
+      pods: () => workers.all.filter(({ active }) => active),
+      driverUsage: () => context.volumes.driverUsage(),
+      spaceOf: async (volume) => spaceOf(volume, await fileSystems()),
+      logger: context.logger,
+    });
+    this.#space = space;
     const chores: readonly Chore[] = [
       { name: 'pod directories', everyMs: 2000, simulated: true, overlaps: true, run: () => this.#removeRemains() },
       { name: 'orphaned pods', everyMs: 20_000, simulated: true, run: async () => this.#options.adoptOrphans() },
@@ -135,6 +149,7 @@ export class Housekeeping {
       { name: 'local volumes', everyMs: 5000, simulated: true, overlaps: true, run: () => localPaths.reclaim() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'missing volumes', everyMs: 15_000, run: () => context.localPaths.checkAll(signal) },
+      { name: 'space of volumes', everyMs: 60_000, overlaps: true, run: () => space.check() },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
       { name: 'watches', everyMs: 60_000, simulated: true, run: async () => this.#options.releaseWatches() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },

@@ -1,4 +1,5 @@
 import type { ComponentReport } from '../apimachinery/balsa/component-report.ts';
+import type { FillingDisk } from '../apimachinery/balsa/low-space.ts';
 import type { Pod, Taint } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
@@ -117,6 +118,8 @@ export interface Kubelet {
   problem(): string | undefined;
   /** A row for `balsactl status` for each part that has a problem, and each archive that cannot be imported. */
   troubledParts(): ComponentStatus[];
+  /** Absent while the container runtime is awaited. */
+  readonly fillingDisks?: () => readonly FillingDisk[];
   /** Moves the node's traffic to other nodes, before the host shuts down. Absent while the runtime is awaited. */
   readonly handOver?: () => Promise<void>;
   /** Delays a shutdown of the host while a replicated volume cannot switch to its other copy yet. */
@@ -161,6 +164,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
   const runtimeProblem = (): string => health.hostProblems.join('; ') || health.runtimeProblem;
   if (isWaiting) return { port, pods, problem: runtimeProblem, troubledParts: () => [], stop };
   const shutdown = parts.get('shutdown');
+  const housekeeping = parts.get('housekeeping');
   const replication = () => parts.get('pods').context.localPaths.replication;
   logger.info({ node: nodeName, port, pods: workers.all.length }, 'kubelet is running');
   return {
@@ -169,6 +173,7 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
     handOver: () => parts.get('shutdown-handover').run(),
     waitForOtherCopies: async (onWaiting) => replication()?.waitForOtherCopies(onWaiting),
     leaveReplicatedVolumes: async () => replication()?.leaveForShutdown(),
+    fillingDisks: () => housekeeping.fillingDisks,
     volumeJobs: parts.get('volume-jobs'),
     problem: () => (health.runtimeAnswers ? health.hostProblems.join('; ') || shutdown?.problem : runtimeProblem()),
     troubledParts: () => [

@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseSchedule } from '../../apimachinery/cron/parse-schedule.ts';
 import { intervalSchedule } from '../../apimachinery/cron/schedule.ts';
@@ -8,7 +9,7 @@ import type { Config } from '../../config/options.ts';
 import { usesS3 } from '../../config/s3-options.ts';
 import { within } from '../../lib/bounded-wait.ts';
 import { systemClock } from '../../lib/clock.ts';
-import { errorMessage } from '../../lib/errors.ts';
+import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { SnapshotUploads } from './s3/snapshot-uploads.ts';
@@ -45,6 +46,8 @@ export interface RunningSchedule {
   problem(): string | undefined;
   /** Why snapshots keep failing, old ones stay in the directory, or a stored one cannot be restored. */
   localProblem(): string | undefined;
+  /** Whether the loss of the store's disk would also be the loss of every scheduled snapshot in the cluster. */
+  areOnOneDisk(): boolean;
   /** Checks the schedule now instead of soon. */
   poll(): void;
   stop(): Promise<void>;
@@ -91,6 +94,20 @@ async function prune(
   if (removed.length > 0) logger.info({ removed }, 'old snapshots removed');
 }
 
+/** A bucket and a backup repository each get snapshots too. An owner who has turned snapshots off needs no warning. */
+async function keepsOnlyBesideStore(
+  schedule: SnapshotSchedule,
+  { store }: RunningStore,
+  config: Config,
+): Promise<boolean> {
+  if (schedule.everySeconds === 0 || usesS3(config) || config.backupConfig !== '') return false;
+  if ((await store.members()).length > 1) return false;
+  const deviceOf = async (path: string): Promise<number | undefined> =>
+    (await stat(path).catch(ifMissing(undefined)))?.dev;
+  const ofSnapshots = (await deviceOf(directoryOf(schedule, config))) ?? (await deviceOf(config.dataDir));
+  return ofSnapshots === (await deviceOf(join(config.dataDir, 'store')));
+}
+
 /** Takes snapshots of this server's store as the cluster's schedule says. After a restart it goes on from the newest file. */
 export function startSnapshotSchedule(options: {
   /** Undefined until the API server has started. */
@@ -108,6 +125,7 @@ export function startSnapshotSchedule(options: {
   let snapshotFailure: string | undefined;
   /** A snapshot that meets a change of leader succeeds at the next poll. */
   let hasFailedTwice = false;
+  let areOnOneDisk = false;
   const uploads = usesS3(config)
     ? new SnapshotUploads({ store, config, now, signal: stopping.signal, logger })
     : undefined;
@@ -155,6 +173,7 @@ export function startSnapshotSchedule(options: {
         ),
       );
       snapshotFailure = undefined;
+      areOnOneDisk = await keepsOnlyBesideStore(schedule, store, config);
     } catch (error) {
       if (stopping.signal.aborted) return;
       hasFailedTwice = snapshotFailure !== undefined;
@@ -193,6 +212,7 @@ export function startSnapshotSchedule(options: {
       (pruneFailure || undefined) ??
       checks.problem() ??
       uploads?.checks.problem(),
+    areOnOneDisk: () => areOnOneDisk,
     poll: () => scheduler.wake(),
     async stop() {
       stopping.abort();

@@ -49,6 +49,7 @@ export interface KubeletParts {
   node: NodeParts;
   'pod-sources': PodSources;
   'qos-cgroups': QosTiers;
+  housekeeping: Housekeeping;
   'shutdown-handover': ShutdownHandover;
   shutdown: GracefulShutdown | undefined;
   'image-directory': WatchedDirectory | undefined;

@@ -19,11 +19,13 @@ import {
   describeShortage,
   evictionMessage,
   isDiskFull,
+  type Reading,
   readSignals,
   type Shortage,
   withResticStartUpMemory,
 } from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
+import { fillingDisks } from './filling-disks.ts';
 import { podsOverStorageLimits } from './local-storage-limits.ts';
 import type { NodeHealth } from './node-health.ts';
 import type { PodStorage } from './pod-storage.ts';
@@ -72,6 +74,7 @@ export class EvictionManager {
   readonly #pressedAt = new Map<Shortage['condition'], number>();
   /** The pods that were already evicted, so that a stuck one is not chosen again. */
   readonly #victims = new WeakSet<PodWorker>();
+  #filling: readonly Reading[] = [];
   #limitsDueAt = 0;
   #settledAt = 0;
 
@@ -116,6 +119,12 @@ export class EvictionManager {
     const sources = { ...(await fileSystems()), pods: limitBytes === 0 ? undefined : { limitBytes, workingSetBytes } };
     const readings = await readSignals(sources, (err) => logger.warn({ err }, 'cannot read an eviction signal'));
     await usageRecorder.offer(readings).catch(this.#warn("cannot record the node's usage"));
+    this.#filling = fillingDisks(readings, context.settings.eviction.thresholds, this.#filling);
+    this.#options.health.fillingDisks = this.#filling.map(({ fileSystem = 'node', resource }) => ({
+      path: sources[fileSystem] ?? sources.node,
+      lacksInodes: resource === 'inodes',
+      evictsPods: true,
+    }));
     return this.#thresholds.update(readings.map(withResticStartUpMemory));
   }
 

@@ -1,3 +1,4 @@
+import type { FillingDisk } from '../../apimachinery/balsa/low-space.ts';
 import { shutdownMessage } from '../../apimachinery/balsa/node-loss.ts';
 import type { ContainerRuntime } from '../runtime.ts';
 import { runtimeProblem } from '../runtime-check.ts';
@@ -14,6 +15,8 @@ export class NodeHealth {
   readonly #startError: unknown;
   pressures: Pressures = { memory: false, disk: false, pid: false };
   readonly pressureCauses: PressureCauses = {};
+  /** The node's own disks that are close to an eviction threshold. */
+  fillingDisks: readonly FillingDisk[] = [];
   /** Why pods cannot have a network; undefined when they can. */
   networkProblem: string | undefined = 'not yet known';
   /** Whether the runtime answered when it was last asked. */

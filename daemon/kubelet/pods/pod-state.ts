@@ -1,10 +1,12 @@
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { isLowOnSpace } from '../../apimachinery/balsa/pod-health-conditions.ts';
 import { isConditionTrue } from '../../apimachinery/conditions.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
 import type { Inspected, Launch } from '../diagnosis/container-runs.ts';
 import type { LimitsState } from '../diagnosis/limits/review.ts';
 import { PodDiagnoses } from '../diagnosis/pod-diagnoses.ts';
 import type { StartFailure } from '../status/container-status.ts';
+import { RecurringCrashes } from '../status/recurring-crashes.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { asReported, type PendingResize, unappliedResizes } from './allocation.ts';
 import { emptyPodRuntime, isExited, type PodRuntime, type RuntimeContainer } from './pod-runtime.ts';
@@ -42,6 +44,9 @@ export interface PodState {
   plannedFrom: PodRuntime;
   readonly failures: Map<string, StartFailure>;
   readonly diagnoses: PodDiagnoses;
+  readonly crashes: RecurringCrashes;
+  /** The conditions `LowOnSpace`. */
+  lowOnSpace: readonly PodCondition[];
   /** By container name: the starts whose runs have yet to show that they are no failure. */
   readonly launches: Map<string, Launch>;
   /** By container name. */
@@ -81,6 +86,8 @@ export function newPodState(pod: Pod): PodState {
     plannedFrom: emptyPodRuntime,
     failures: new Map(),
     diagnoses: new PodDiagnoses(pod),
+    crashes: new RecurringCrashes(pod),
+    lowOnSpace: pod.status?.conditions?.filter(isLowOnSpace) ?? [],
     launches: new Map(),
     inspected: new Map(),
     limits: { isNew: pod.status?.startTime === undefined, looks: new Map(), oomKilled: new Set() },

@@ -1,10 +1,11 @@
 import { formatTime } from '../../apimachinery/time.ts';
-import type { PodStatus } from '../../apimachinery/types/core-v1.ts';
+import type { PodCondition, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { endsWithin } from '../../lib/bounded-wait.ts';
 import { uidOf } from '../container/labels.ts';
 import { qosClass } from '../container/qos.ts';
 import type { KubeletContext } from '../context.ts';
 import { beforeTheEnd, podStatus } from '../status/pod-status.ts';
+import { readySandbox } from './pod-runtime.ts';
 import { collectTerminationMessages, lastWordsOf, type PodState } from './pod-state.ts';
 
 function resizeFindings({ pendingResize, resizing, resizeError }: PodState) {
@@ -13,6 +14,15 @@ function resizeFindings({ pendingResize, resizing, resizeError }: PodState) {
     ...(resizing && { PodResizeInProgress: {} }),
     ...(resizeError === undefined ? {} : { PodResizeInProgress: { reason: 'Error', message: resizeError } }),
   };
+}
+
+function healthConditions({ pod, runtime, crashes, lowOnSpace }: PodState, status: PodStatus): PodCondition[] {
+  const ready = readySandbox(runtime);
+  const sandbox = ready && {
+    createdAt: Number(ready.createdAt / 1_000_000n),
+    isReplacement: (ready.metadata?.attempt ?? 0) > 0,
+  };
+  return [...crashes.update({ ...pod, status }, sandbox, Date.now()), ...lowOnSpace];
 }
 
 /**
@@ -56,6 +66,7 @@ export async function reportStatus(
   });
   context.metrics.statusChanged(old, status);
   status.conditions?.push(...diagnoses.conditions);
+  if (!terminated) status.conditions?.push(...healthConditions(state, status));
   context.status.set(pod, terminated ? status : beforeTheEnd(status, old), delayMs);
   return status;
 }

@@ -1,5 +1,6 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
 import { isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { isHealthCondition } from '../../apimachinery/balsa/pod-health-conditions.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
@@ -71,7 +72,7 @@ export function statusPatch(uid: string, before: PodStatus | undefined, status: 
 /** Conditions of ours that hold no more, and are there only while they do. */
 function overdue(before: PodStatus | undefined, { conditions }: PodStatus): string[] {
   return (before?.conditions ?? [])
-    .filter((one) => isDiagnosis(one) || resizeConditions.some((type) => type === one.type))
+    .filter((one) => isDiagnosis(one) || isHealthCondition(one) || resizeConditions.some((type) => type === one.type))
     .map(({ type }) => type)
     .filter((type) => !conditions?.some((one) => one.type === type));
 }

@@ -57,6 +57,8 @@ export interface VolumeManager {
   tearDown(uid: string, pod?: Pod): Promise<void>;
   /** The usage of the volumes whose plugins report it. */
   usage(): Promise<VolumeUsage[]>;
+  /** The part of `usage` that comes from CSI drivers. */
+  driverUsage(): Promise<VolumeUsage[]>;
 }
 
 function unsupportedSource({ name: _, ...inline }: Volume, persistent: PersistentVolume | undefined): Error {
@@ -236,6 +238,7 @@ export function createVolumeManager(
       // A volume that was just removed, or whose server is down, has no figures.
       return all.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
     },
+    driverUsage: async () => (await Promise.all(plugins.map((plugin) => plugin.usage?.() ?? []))).flat(),
     async tearDown(uid, pod) {
       measurable.delete(uid);
       metrics.removePod(uid);
