@@ -18,7 +18,7 @@ export const causeIds = [
   ...['MissingService', 'MissingServicePort', 'TLSSecret', 'Certificate', 'IngressClass', 'MissingGateway'],
   ...['RouteRejected'],
   ...['MissingClaim', 'MissingStorageClass', 'WaitForFirstConsumer', 'ClaimUnbound', 'ClaimLost', 'VolumeReleased'],
-  ...['VolumeMissing', 'VolumeOperation', 'VolumeReplication', 'VolumeUnused'],
+  ...['VolumeMissing', 'VolumeOperation', 'VolumeReplication', 'VolumeUnused', 'VolumeSpace'],
   ...['NodeNotReady', 'NodePressure', 'NodeProblem', 'ComponentFailed', 'PodNetworkDegraded', 'MissingNode'],
   ...['Failover', 'Cordoned', 'DisruptionBudget'],
   ...['Implausible', 'UnknownField', 'Candidates', 'StaleSettings'],

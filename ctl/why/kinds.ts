@@ -6,6 +6,7 @@ import { withComponents } from './checks/components.ts';
 import { checkConditions } from './checks/conditions.ts';
 import { checkFinalizers } from './checks/finalizers.ts';
 import { checkBackendTlsPolicy, checkGateway, checkListenerSet, checkRoute } from './checks/gateway.ts';
+import { checkCertificateDates } from './checks/health-rules.ts';
 import { checkIngress, ingressState } from './checks/ingress.ts';
 import { checkCronJob, checkJob, jobState } from './checks/jobs.ts';
 import { checkNamespace } from './checks/namespace.ts';
@@ -50,7 +51,7 @@ const kinds: Readonly<Record<string, Kind>> = {
     checksDeletion: true,
   },
   '/Service': { check: checkService, covers: 'endpoints and port names', state: serviceState },
-  '/PersistentVolumeClaim': { check: checkClaim, covers: 'binding', state: claimState },
+  '/PersistentVolumeClaim': { check: checkClaim, covers: 'binding and free space', state: claimState },
   '/PersistentVolume': { check: checkVolume, covers: 'phase' },
   '/Node': { check: checkNode, covers: 'conditions, taints and components', state: nodeState },
   '/Namespace': { check: checkNamespace, covers: 'contents', checksDeletion: true },
@@ -97,7 +98,11 @@ export const checkObject: Check<KubernetesObject> = (object, walk) => {
   const { facts, start } = walk;
   facts.record(`${object.kind}: ${covers}`);
   const ofKind = withComponents(object, findingsOf(check(object as never, walk)), walk);
-  const found = [...ofKind.map((finding) => withOddUnits(finding, object)), ...checkHealth(object, ofKind, walk)];
+  const found = [
+    ...ofKind.map((finding) => withOddUnits(finding, object)),
+    ...checkHealth(object, ofKind, walk),
+    ...checkCertificateDates(object, ofKind, facts),
+  ];
   if (!facts.thorough) return found;
   const fails = found.some((finding) => isFault(finding) && isSymptom(finding)) && !found.some(isRootFault);
   const closer = { ...walk, suspicion: fails ? 'fault' : walk.suspicion } as const;

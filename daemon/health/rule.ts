@@ -4,7 +4,11 @@ import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { Problem } from './problem.ts';
 
 /** A kind of objects, or those of them that match `fieldSelector`. */
-export type Source<T extends KubernetesObject = KubernetesObject> = Resource<T> & { readonly fieldSelector?: string };
+export type Source<T extends KubernetesObject = KubernetesObject> = Resource<T> & {
+  readonly fieldSelector?: string;
+  /** Returns the part of an object that rules need. The rest is not held in memory. */
+  readonly keep?: (object: KubernetesObject) => KubernetesObject;
+};
 
 export interface ObjectFacts {
   readonly now: number;

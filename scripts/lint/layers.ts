@@ -95,7 +95,7 @@ const ctlLayers: Layers = {
     'history',
     'undo',
     'scheduling',
-    ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress'),
+    ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress', 'health'),
   ],
   doctor: [...belowFeatures, localPath('node/drbd'), ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet', 'daemon/host'],

@@ -10,8 +10,9 @@ import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import { type Finding, isFault } from '../explanation.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
-import { type Check, firstOf } from '../walk.ts';
+import { allOf, type Check, firstOf } from '../walk.ts';
 import { commandFor, since, some } from '../words.ts';
+import { checkClaimSpace } from './health-rules.ts';
 import { checkBoundVolume } from './missing-volume.ts';
 import { checkCandidates, checkUnusedVolume, freeInOtherClasses } from './volume.ts';
 
@@ -129,7 +130,7 @@ const checkUnbound = firstOf(lost, missingVolume, checkCandidates, missingClass,
 
 export const checkClaim: Check<Claim> = (claim, walk) =>
   claim.status?.phase === 'Bound'
-    ? firstOf(checkBoundVolume, checkUnusedVolume)(claim, walk)
+    ? allOf(firstOf(checkBoundVolume, checkUnusedVolume), checkClaimSpace)(claim, walk)
     : checkUnbound(claim, walk);
 
 export const claimState = ({ spec, status }: Claim): string =>
@@ -144,7 +145,8 @@ export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
     if (claim !== null)
       return claim
         ? follow(claim).filter(
-            ({ id, severity, path }) => id !== 'WaitForFirstConsumer' && severity !== 'note' && path.length === 1,
+            ({ id, severity, path }) =>
+              id !== 'WaitForFirstConsumer' && id !== 'VolumeSpace' && severity !== 'note' && path.length === 1,
           )
         : [];
     // The claim of an ephemeral volume is created after the pod.

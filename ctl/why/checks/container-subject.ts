@@ -6,6 +6,7 @@ import type {
   Event,
   Pod,
 } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import type { Walk } from '../walk.ts';
 import { commandFor, count, since } from '../words.ts';
 
@@ -22,12 +23,18 @@ export interface Subject {
 const durationOf = ({ startedAt, finishedAt }: ContainerStateTerminated): number =>
   Date.parse(finishedAt ?? '') - Date.parse(startedAt ?? '') || 0;
 
+const keepsCrashing = (pod: Pod, name: string, now: number): boolean =>
+  recurringCrashesOf(pod, now).some(({ container }) => container === name);
+
 /** The run whose end is the container's present trouble. A container in a crash loop also runs, for moments. */
-export function failedRun({ status, runsForever }: Subject, { facts }: Walk): ContainerStateTerminated | undefined {
+export function failedRun(
+  { pod, status, runsForever }: Subject,
+  { facts }: Walk,
+): ContainerStateTerminated | undefined {
   const { running, terminated } = status.state ?? {};
   const run = terminated ?? status.lastState?.terminated;
   if (run === undefined || (run.exitCode === 0 && !runsForever && run.reason !== 'OOMKilled')) return undefined;
-  if (running === undefined) return run;
+  if (running === undefined || keepsCrashing(pod, status.name, facts.now)) return run;
   const lasted = durationOf(run);
   const isLooping = status.restartCount >= 2 && lasted < stableMs;
   return isLooping && since(running.startedAt, facts) < Math.max(startedAfterMs, 1.5 * lasted) ? run : undefined;

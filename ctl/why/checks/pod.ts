@@ -4,6 +4,7 @@ import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apim
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
@@ -14,6 +15,7 @@ import { since } from '../words.ts';
 import { checkPodClaims } from './claim.ts';
 import { checkContainers } from './container.ts';
 import { checkFinalizers } from './finalizers.ts';
+import { checkPodSpace, spaceLikenessOf } from './health-rules.ts';
 import { checkRunningInit } from './init-container.ts';
 import { checkPodVolumes, followClaims } from './missing-volume.ts';
 import { checkPodPolicies } from './network-policy.ts';
@@ -105,7 +107,7 @@ export const checkPod: Check<Pod> = (pod, walk) => {
   if (pod.metadata.deletionTimestamp) return firstOf(nodeDown, stopping)(pod, walk);
   if (phase === 'Succeeded') return undefined;
   if (phase === 'Failed') return firstOf(endedByCluster, checkContainers, failed)(pod, walk);
-  return allOf(checkLivePod, checkPodPolicies, pathFromClient)(pod, walk);
+  return allOf(checkPodSpace, checkLivePod, checkPodPolicies, pathFromClient)(pod, walk);
 };
 
 export function podState(pod: Pod, facts: Facts): string {
@@ -132,8 +134,9 @@ function likenessOf(pod: Pod, facts: Facts): string {
   const dependsOnPlace = metadata.deletionTimestamp || status?.reason || (!isReady && isBeingSetUp(pod));
   const place = dependsOnPlace ? [spec.nodeName, ...podInfoOf(pod).claims] : [];
   const target = spec.nodeName ? [] : JSON.stringify([spec.affinity?.nodeAffinity, spec.schedulingGates]);
+  const crashing = recurringCrashesOf(pod, facts.now).length;
   const deletion = [metadata.deletionTimestamp !== undefined, metadata.finalizers];
-  return [owner, status?.phase, status?.reason, isReady, deletion, place, target, containers].join('|');
+  return [owner, status?.phase, status?.reason, isReady, deletion, place, target, containers, crashing].join('|');
 }
 
 /** The causes of many pods. Of those that are alike, only the oldest is checked. */
@@ -142,7 +145,7 @@ export function followPods(pods: readonly Pod[], { facts, follow }: Walk): Cause
     troubledNodes(facts).has(pod.spec.nodeName) && pod.spec.nodeName,
     facts.thorough && [openWarnings(pod, facts).map(({ reason }) => reason), podInfoOf(pod).claims],
   ];
-  const groups = groupBy(pods, (pod) => likenessOf(pod, facts) + risksOf(pod).join());
+  const groups = groupBy(pods, (pod) => likenessOf(pod, facts) + spaceLikenessOf(pod) + risksOf(pod).join());
   const born = ({ metadata }: Pod): string => `${metadata.creationTimestamp} ${metadata.name}`;
   return [...groups.values()].flatMap((group) => {
     const oldest = group.reduce((a, b) => (born(b) < born(a) ? b : a));
