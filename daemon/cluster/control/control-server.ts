@@ -27,8 +27,10 @@ import {
 } from '../../../proto/generated/balsa/control/v1/secrets.ts';
 import {
   type ChangeSettingsRequest,
+  type EndSilenceRequest,
   type RemovePluginRequest,
   SettingsService,
+  type SilenceRequest,
   type TestNotificationsResponse,
 } from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { type NodeReportRequest, SupportService } from '../../../proto/generated/balsa/control/v1/support.ts';
@@ -56,6 +58,7 @@ import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import type { ServerSettings } from '../settings/server-settings.ts';
+import { addSilence, endSilence } from '../stored-silences.ts';
 import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
 import { backupHandlers } from './backup-handlers.ts';
 import {
@@ -324,6 +327,15 @@ function settingsHandlers(options: ControlServerOptions): Handlers<SettingsServi
       },
     ),
     testNotifications: administrative('test notifications', options.testNotifications),
+    silence: administrative('silence problems', async (request: SilenceRequest, { identity }) => {
+      const until = await addSilence(options.store.store, request, identity.name, Date.now());
+      options.logger.info({ user: identity.name, problem: request.id }, 'a problem was silenced');
+      return { untilUnixSeconds: BigInt(until) };
+    }),
+    endSilence: administrative('end silences', async ({ id }: EndSilenceRequest) => {
+      await endSilence(options.store.store, id, Date.now());
+      return {};
+    }),
     removePlugin: administrative('remove plugins', async ({ name }: RemovePluginRequest) => {
       await started(options.sharedPlugins?.()).remove(name);
       return {};

@@ -134,6 +134,8 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Settings/List', admits: administrator },
   { method: 'Settings/Change', admits: administrator },
   { method: 'Settings/TestNotifications', admits: administrator },
+  { method: 'Settings/Silence', admits: administrator },
+  { method: 'Settings/EndSilence', admits: administrator, request: { id: 'absent' } },
   { method: 'Settings/RemovePlugin', admits: administrator, request: { name: 'absent' } },
 
   { method: 'Imports/Get', admits: administrator },
