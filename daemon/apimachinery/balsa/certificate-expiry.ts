@@ -1,5 +1,6 @@
 // When a certificate is near its end. That goes by its lifetime, so that a short-lived one which is renewed in time never is.
-import { X509Certificate } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
+import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 
 /** In ms since the epoch. */
 export interface Validity {
@@ -13,8 +14,17 @@ const maxWarningMs = 21 * 86_400_000;
 export const overdueAt = ({ notAfter, lifetimeMs }: Validity): number =>
   notAfter - Math.min(lifetimeMs / 4, maxWarningMs);
 
+const parsed = new BoundedCache<readonly Validity[]>(cacheBytes.small);
+
 /** The dates of the first `most` certificates in a PEM text. A damaged one has none. */
-export function validitiesIn(pem: string, most: number): Validity[] {
+export function validitiesIn(pem: string, most: number): readonly Validity[] {
+  const key = `${most} ${createHash('sha256').update(pem).digest('base64')}`;
+  const validities = parsed.get(key) ?? parse(pem, most);
+  parsed.set(key, validities, jsonBytes(validities));
+  return validities;
+}
+
+function parse(pem: string, most: number): Validity[] {
   const bodies = pem.split('-----BEGIN CERTIFICATE-----', most + 1).slice(1);
   return bodies.flatMap((body) => {
     try {

@@ -166,18 +166,13 @@ interface BundleOwner extends KubernetesObject {
 /** A bundle works while one of its CAs is valid, and keeps the old CA for a while after a rotation. */
 function lastCaOf(bundle: string | undefined): Validity[] {
   const cas = validitiesIn(Buffer.from(bundle ?? '', 'base64').toString(), maxBundleSize + 1);
-  return cas.length > maxBundleSize ? [] : cas.sort((a, b) => b.notAfter - a.notAfter).slice(0, 1);
+  return cas.length > maxBundleSize ? [] : cas.toSorted((a, b) => b.notAfter - a.notAfter).slice(0, 1);
 }
-
-const parsedBundles = new WeakMap<BundleOwner, readonly Validity[]>();
 
 /** The object's CAs, the first to end first. */
 function casOf(owner: BundleOwner): readonly Validity[] {
   const bundles = owner.webhooks?.map(({ clientConfig }) => clientConfig?.caBundle) ?? [owner.spec?.caBundle];
-  const cas =
-    parsedBundles.get(owner) ?? [...new Set(bundles)].flatMap(lastCaOf).sort((a, b) => a.notAfter - b.notAfter);
-  parsedBundles.set(owner, cas);
-  return cas;
+  return [...new Set(bundles)].flatMap(lastCaOf).sort((a, b) => a.notAfter - b.notAfter);
 }
 
 /** Operators rotate their own CAs late, some only a week before the end. So the warning comes later than for others. */
