@@ -42,6 +42,13 @@ t.test("an Ingress's certificate is reported near its end, by its lifetime", asy
     t.strictSame(kindsOf(ingress, secretOf(await pemOf(lifetime, left))), kinds, `${left} of ${lifetime} days left`);
 });
 
+t.test('a certificate is down once it has expired, if it is known to be in use', async (t) => {
+  t.match(problemsOf(ingress, secretOf(await pemOf(365, 1))), [{ level: 'will-break' }]);
+  t.match(problemsOf(ingress, secretOf(await pemOf(365, -1))), [{ level: 'down' }]);
+  const status = { notAfter: inDays(-1), renewalTime: inDays(-31) };
+  t.match(problemsOf({ kind: 'Certificate', metadata, status }), [{ kind: 'CertificateExpired', level: 'will-break' }]);
+});
+
 t.test('an unused or damaged Secret is no problem of this rule', async (t) => {
   t.strictSame(kindsOf(secretOf(await pemOf(365, -2))), []);
   t.strictSame(kindsOf(ingress, secretOf('-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----')), []);

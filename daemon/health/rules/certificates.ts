@@ -76,7 +76,8 @@ function problemsOf({ id, object, what, notAfter, warnsAt, advice }: Ending, now
       id,
       kind: hasExpired ? 'CertificateExpired' : 'CertificateEnding',
       object,
-      level: 'will-break',
+      // Nothing shows that a Certificate is in use, unless a route names its Secret.
+      level: hasExpired && object.kind !== 'Certificate' ? 'down' : 'will-break',
       since: warnsAt,
       summary: `A certificate of ${subjectText(object)} ${hasExpired ? 'has expired' : 'is near its end'}`,
       cause: `${what} ${hasExpired ? 'expired' : 'expires'} on ${formatTime(new Date(notAfter))}`,
