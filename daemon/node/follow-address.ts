@@ -3,14 +3,15 @@ import { readMembership } from '../cluster/join/membership-file.ts';
 import { watchNodeIp, watchNodeIpv6 } from '../config/address-watch.ts';
 import type { Config } from '../config/config.ts';
 import { type HostAddress, hostAddresses } from '../config/host-facts.ts';
-import type { Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
 import { canUseFallbackAddress } from './fallback-address.ts';
 
 /** Connections from the old address are dead, and each component takes some seconds to give up on its own. */
 const stopTimeoutMs = 90_000;
 
-export interface StartedNode extends Stoppable {
+export interface StartedNode {
+  /** `isExit`: the process ends afterwards, so a component that hangs may be left behind. */
+  stop(options?: { readonly isExit: boolean }): Promise<void> | void;
   /** Whether the node works without other hosts, and so takes the fallback address when it loses its own. */
   mayFallBack(): Promise<boolean>;
   /** Moves the lead and the traffic to other nodes, before the host shuts down. */
@@ -66,7 +67,7 @@ export function startFollowingAddress({ config, start, onFatal, logger }: Follow
   let abortStart = (): void => {};
 
   const stopRunning = (): Promise<void> => {
-    if (running !== undefined) stopping = Promise.resolve(running.stop());
+    if (running !== undefined) stopping = Promise.resolve(running.stop({ isExit: stopped }));
     running = undefined;
     return stopping;
   };

@@ -25,6 +25,7 @@ import { componentReport, measureComponents, withLeaderMark } from './component-
 import { nodeComponents } from './components.ts';
 import { refuseReplacedUnderPods } from './copied-data.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
+import { exitTimeouts } from './exit-timeouts.ts';
 import { countBuffersWithHeap } from './external-memory.ts';
 import { canUseFallbackAddress } from './fallback-address.ts';
 import type { StartedNode } from './follow-address.ts';
@@ -188,7 +189,7 @@ export async function startNode(
     `\nBalsa ${version}: node ${config.nodeName} ${state} after ${seconds.toFixed(1)} s${further}\n\n${tour}Ctrl-C stops the daemon; pods go on running.\n`,
   );
   return {
-    stop: () => manager.stop(),
+    stop: (options) => manager.stop(options?.isExit ? exitTimeouts() : undefined),
     handOver: () => handOver(manager, config, logger, startup),
     mayFallBack: async () => canUseFallbackAddress(config) && (await env.state.isOnlyServer?.()) === true,
   };

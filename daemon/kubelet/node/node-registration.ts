@@ -10,6 +10,7 @@ import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts
 import type { Node, NodeStatus, Taint } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ApiClient, ObjectReader } from '../../client/api-client.ts';
+import { unlessAborted } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { retry } from '../../lib/retry.ts';
@@ -79,7 +80,8 @@ export class NodeRegistration {
   #notReadyChecks = 0;
   #reportedAt = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
-  #stopped = false;
+  /** A report asks the runtime and the disks, and a stop does not wait for their answers. */
+  readonly #stopping = new AbortController();
   /** False while the Node may be another machine's. */
   #isOurs = false;
   readonly #reports = new Mutex();
@@ -118,7 +120,7 @@ export class NodeRegistration {
   }
 
   async stop(): Promise<void> {
-    this.#stopped = true;
+    this.#stopping.abort();
     clearTimeout(this.#timer);
     await this.#reports.idle();
   }
@@ -135,7 +137,7 @@ export class NodeRegistration {
   }
 
   #schedule(): void {
-    if (this.#stopped) return;
+    if (this.#stopping.signal.aborted) return;
     clearTimeout(this.#timer);
     this.#notReadyChecks = this.#isReady() ? 0 : this.#notReadyChecks + 1;
     // A node may be NotReady for long, as when it has no CNI network yet.
@@ -156,7 +158,8 @@ export class NodeRegistration {
           if (err instanceof DuplicateMachineError) {
             this.#isOurs = false;
             reportUncaught(this.#options.logger, { err, origin: 'unhandled rejection' });
-          } else if (!this.#stopped) this.#options.logger.warn({ err }, "cannot write the node's status");
+          } else if (!this.#stopping.signal.aborted)
+            this.#options.logger.warn({ err }, "cannot write the node's status");
         })
         .then(() => this.#schedule()),
     );
@@ -272,7 +275,7 @@ export class NodeRegistration {
 
   async #report(): Promise<void> {
     const { client, objects, nodeName, cloud, podRanges, duplicates, events } = this.#options;
-    const facts = await this.#options.facts();
+    const facts = await unlessAborted(this.#options.facts(), this.#stopping.signal);
     try {
       // Others write conditions too, such as Unknown while no sign of life got through.
       const read = await this.#watched.get(nodes, { name: nodeName });
@@ -282,7 +285,7 @@ export class NodeRegistration {
       const addresses = cloudAddresses(cloud, node) ?? facts.addresses;
       const components = this.#componentReport(node);
       // In one write with the heartbeat, by which a duplicate machine is recognized.
-      const annotations = await this.#annotationsPatch(node, components);
+      const annotations = await unlessAborted(this.#annotationsPatch(node, components), this.#stopping.signal);
       const next = nodeStatus({ ...facts, addresses, components, problem: facts.problem ?? rangeProblem }, old);
       this.#node = node;
       if (!annotations && !differs(old, next) && performance.now() - this.#reportedAt < reportMs) return;

@@ -1,5 +1,5 @@
 import { labels } from '../../host/container-labels.ts';
-import { sleepUnlessAborted } from '../../lib/bounded-wait.ts';
+import { sleepUnlessAborted, unlessAborted } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { alignedDelayMs } from '../../lib/periodic.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
@@ -134,11 +134,11 @@ export class PodLifecycleEvents {
     const began = performance.now();
     this.#hasEvent = false;
     if (this.#listedAt !== undefined) this.#metrics.relistInterval.observe((began - this.#listedAt) / 1000);
+    const { signal } = this.#stopping;
     try {
-      const [sandboxes, containers] = await Promise.all([
-        this.#runtime.listPodSandboxes(),
-        this.#runtime.listContainers(),
-      ]);
+      // A busy runtime may take minutes, which the stop of the kubelet must not wait for.
+      const lists = Promise.all([this.#runtime.listPodSandboxes(), this.#runtime.listContainers()]);
+      const [sandboxes, containers] = await unlessAborted(lists, signal);
       const before = this.#pods;
       this.#pods = group(sandboxes, containers);
       this.#listedAt = performance.now();
@@ -149,6 +149,7 @@ export class PodLifecycleEvents {
       for (const pod of this.#pods.values()) if (!same(before.get(pod.uid), pod)) this.#onChange(pod);
       for (const pod of before.values()) if (!this.#pods.has(pod.uid)) this.#onChange({ ...pod, states: new Map() });
     } catch (err) {
+      if (signal.aborted) return;
       if (!this.#failing) this.#logger.warn({ err }, 'the container runtime does not answer');
       this.#failing = true;
     }

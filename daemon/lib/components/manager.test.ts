@@ -191,6 +191,19 @@ t.test('a stop that hangs shows, and is left behind only once its row is fenced'
   await manager.stop();
 });
 
+t.test('at an exit, a row that hangs is left behind, and the others stop in order', async (t) => {
+  const { log, row } = recorder();
+  const manager = managerOf({
+    store: row('store'),
+    slow: row('slow', {}, (_, { onStop }) => onStop(() => delay(20).then(() => log.push('waited for')))),
+    stuck: row('stuck', {}, (_, { onStop }) => onStop(() => new Promise(() => {}))),
+  });
+  await manager.start();
+  log.length = 0;
+  await manager.stop((name) => (name === 'stuck' ? 1 : undefined));
+  t.same(log, ['-stuck', '-slow', 'waited for', '-store']);
+});
+
 t.test('the status has problems and children', async (t) => {
   const child = { name: 'part', state: 'failed', restarts: 2, message: 'x' };
   const manager = managerOf({ a: { start: () => 7, health: (value) => `${value} is odd`, children: () => [child] } });

@@ -35,6 +35,8 @@ export interface ManagerOptions<Env> {
   readonly onUncaught?: UncaughtPolicy;
 }
 
+export type StopTimeouts = (row: string) => number | undefined;
+
 interface Row<Parts, Env> {
   readonly name: keyof Parts & string;
   readonly component: Component<Parts, Env, unknown>;
@@ -103,10 +105,14 @@ export class ComponentManager<Parts, Env> {
     }
   }
 
-  stop(): Promise<void> {
+  /**
+   * `timeoutOf` is for a process that is about to exit. It is asked when a row's turn comes, and says after how many
+   * milliseconds that row is left behind, so that the rows above it still stop in order.
+   */
+  stop(timeoutOf?: StopTimeouts): Promise<void> {
     this.#isActive = false;
     this.#starting?.reject(new Error('stopped while starting'));
-    this.#stopping ??= this.#stopRows(this.#rows);
+    this.#stopping ??= this.#stopRows(this.#rows, timeoutOf);
     return this.#stopping;
   }
 
@@ -250,7 +256,7 @@ export class ComponentManager<Parts, Env> {
   }
 
   /** Stops `rows` in reverse, then starts those again that should run. */
-  async #stopRows(rows: readonly Row<Parts, Env>[]): Promise<void> {
+  async #stopRows(rows: readonly Row<Parts, Env>[], timeoutOf?: StopTimeouts): Promise<void> {
     for (const row of rows) {
       row.stops++;
       clearTimeout(row.timer);
@@ -262,7 +268,8 @@ export class ComponentManager<Parts, Env> {
       if (instance === undefined) continue;
       row.logger.debug('stopping');
       const isFenced = rows.some(({ name }) => name === component.fencedBy);
-      const timer = isFenced ? setTimeout(() => instance.abandon(), this.#options.fencedTimeoutMs ?? 5000) : undefined;
+      const timeoutMs = isFenced ? (this.#options.fencedTimeoutMs ?? 5000) : timeoutOf?.(row.name);
+      const timer = timeoutMs === undefined ? undefined : setTimeout(() => instance.abandon(), timeoutMs);
       await instance.stop(this.#options.abortTimeoutMs ?? 5000);
       clearTimeout(timer);
       if (!row.hasFailed) forgetOldFailures(row);
