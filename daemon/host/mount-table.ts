@@ -83,6 +83,12 @@ export async function isMountPoint(path: string, files?: Resolver): Promise<bool
   return real !== undefined && (await mountPoints()).some((mount) => mount.path === real);
 }
 
+/** The topmost mount on `path` itself. */
+export async function mountAt(path: string): Promise<MountPoint | undefined> {
+  const real = await tablePath(path);
+  return (await mountPoints()).findLast((mount) => mount.path === real);
+}
+
 /** The mount that holds a real path. */
 export const mountOf = async (real: string): Promise<MountPoint | undefined> =>
   (await mountPoints())
@@ -105,14 +111,12 @@ export async function mountOptionsSeenBy(pid: number, path: string): Promise<str
 
 /** Whether the file system that is mounted at `path` keeps SELinux labels. */
 export async function hasSeLinuxLabels(path: string): Promise<boolean> {
-  const real = await tablePath(path);
-  return (await mountPoints()).findLast((mount) => mount.path === real)?.hasLabels === true;
+  return (await mountAt(path))?.hasLabels === true;
 }
 
 /** Whether `path` is a bind mount of a directory that has been deleted since. */
 export async function isSourceDeleted(path: string): Promise<boolean> {
-  const real = await tablePath(path);
-  return (await mountPoints()).findLast((mount) => mount.path === real)?.isSourceDeleted === true;
+  return (await mountAt(path))?.isSourceDeleted === true;
 }
 
 /** The upper directory of the overlay mount whose path ends like that. */
@@ -144,9 +148,12 @@ export async function refuseMountsBelow(directory: string, files?: Resolver): Pr
 
 const detachTimeoutMs = 30_000;
 
-async function detach(point: string): Promise<void> {
+/** Takes a mount out of the table, busy or not. With `force`, all requests that wait for its server fail. */
+export async function detach(point: string, { force = false } = {}): Promise<void> {
+  // A helper such as umount.nfs would ask the server.
+  const flags = argv`--no-canonicalize --internal-only --lazy ${force ? argv`--force` : []}`;
   try {
-    await runProgram('umount', argv`--no-canonicalize --lazy ${point}`, { timeoutMs: detachTimeoutMs });
+    await runProgram('umount', argv`${flags} ${point}`, { timeoutMs: detachTimeoutMs });
   } catch (error) {
     // The last mount of an NFS share is detached at once, but umount then waits in the kernel for the server.
     const isDetached = !(await mountPoints()).some(({ path }) => path === point);

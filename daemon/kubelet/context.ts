@@ -23,6 +23,7 @@ import type { PodRanges } from './node/pod-ranges.ts';
 import type { KubeletPaths } from './paths.ts';
 import type { BandwidthLimiter } from './pods/bandwidth.ts';
 import type { EndpointRemoval } from './pods/endpoint-removal.ts';
+import type { RemovalQueue } from './pods/removal-queue.ts';
 import type { SandboxQueue } from './pods/sandbox-queue.ts';
 import type { ProbeManager } from './probes/probe-manager.ts';
 import type { ContainerRuntime } from './runtime.ts';
@@ -88,6 +89,7 @@ export interface KubeletContext {
   /** Absent on a node that is simulated, or runs without a server. */
   readonly endpointRemoval?: EndpointRemoval | undefined;
   readonly sandboxQueue: SandboxQueue;
+  readonly removalQueue: RemovalQueue;
   readonly simulation?: Simulation | undefined;
   pressures(): Pressures;
   isShuttingDown(): boolean;

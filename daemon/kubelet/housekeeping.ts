@@ -209,12 +209,13 @@ export class Housekeeping {
       if (known(uid) || this.#removing.has(uid)) continue;
       this.#removing.add(uid);
       try {
-        await context.volumes.tearDown(uid);
+        await context.volumes.tearDown(uid, undefined, this.#stopping.signal);
         await context.claims.release(uid);
         await removeLogsOf(context.paths, [uid]);
         await removeTree(podDirectory(context.paths, uid));
         this.#stuck.delete(uid);
       } catch (err) {
+        if (this.#stopping.signal.aborted) return;
         // Said once: it may take until a storage driver is back.
         context.logger[this.#stuck.has(uid) ? 'debug' : 'warn'](
           { err, uid },

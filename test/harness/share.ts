@@ -1,6 +1,7 @@
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs';
+import { unmountBelow } from '../../daemon/host/mount-table.ts';
 import { typeScriptFlags } from './typescript-flags.ts';
 
 /** Stands in for a hard NFS mount whose server comes and goes. */
@@ -35,7 +36,7 @@ export async function mountShare(path: string): Promise<Share> {
     async remove() {
       server.kill('SIGKILL');
       await exited;
-      execFileSync('umount', ['--no-canonicalize', '--lazy', path]);
+      await unmountBelow(path);
     },
   };
 }

@@ -35,6 +35,7 @@ import { PodRanges } from '../node/pod-ranges.ts';
 import type { KubeletPaths } from '../paths.ts';
 import { EndpointRemoval } from '../pods/endpoint-removal.ts';
 import { PodWorkers } from '../pods/pod-workers.ts';
+import { createRemovalQueue } from '../pods/removal-queue.ts';
 import { createSandboxQueue } from '../pods/sandbox-queue.ts';
 import { ProbeManager } from '../probes/probe-manager.ts';
 import { createPrivateRegistry } from '../registries/private-registry.ts';
@@ -204,6 +205,7 @@ function independentFields(
     localPathUsage: new LocalPathUsage({ dataDir: resolve(options.dataDir), logger }),
     crashes: new BackOff(crashBackoffMs.initial, crashBackoffMs.max, Date.now),
     sandboxQueue: createSandboxQueue(systemClock),
+    removalQueue: createRemovalQueue(systemClock),
     clusterDns: { servers: options.clusterDns, domain: options.clusterDomain, resolvConf: options.resolvConf },
     bindSubPath: options.host.bindSubPath,
     allowedSysctls: options.allowedUnsafeSysctls ?? [],
@@ -316,6 +318,8 @@ export function createPodParts(
   const workers = new PodWorkers(context);
   health.onNetworkReady = wakeAll;
   onStop(() => context.status.stop());
+  // The workers begin nothing new while the other parts stop, even if one of those is slow.
+  signal.addEventListener('abort', () => void workers.stop());
   onStop(() => workers.stop());
   onStop(() => probes.stop());
   onStop(() => context.localPathUsage.stop());

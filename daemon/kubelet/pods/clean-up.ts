@@ -10,10 +10,10 @@ import type { PodRuntime, RuntimeContainer } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 
 /** After a pod's last container: what only running containers need. Its logs and last states stay. */
-export async function releasePod(context: KubeletContext, pod: Pod): Promise<void> {
+export async function releasePod(context: KubeletContext, pod: Pod, signal: AbortSignal): Promise<void> {
   context.probes.forget(uidOf(pod));
   context.forgetTokens(uidOf(pod));
-  await context.volumes.tearDown(uidOf(pod), pod);
+  await context.volumes.tearDown(uidOf(pod), pod, signal);
   await releaseClaims(context, pod);
 }
 
@@ -50,10 +50,15 @@ export async function removeContainers(context: KubeletContext, state: PodState)
 }
 
 /** Takes away everything a pod has on this node. The pod's containers have ended. */
-export async function removePod(context: KubeletContext, pod: Pod, runtime: PodRuntime): Promise<void> {
+export async function removePod(
+  context: KubeletContext,
+  pod: Pod,
+  runtime: PodRuntime,
+  signal: AbortSignal,
+): Promise<void> {
   const uid = uidOf(pod);
   await keepLogs(context, pod, runtime);
-  await releasePod(context, pod);
+  await releasePod(context, pod, signal);
   for (const container of runtime.containers) await removeContainer(context, pod, container);
   for (const { id } of runtime.sandboxes) await context.runtime.removePodSandbox(id);
   await context.cgroups.removePod(uid);

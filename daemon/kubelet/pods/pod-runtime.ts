@@ -37,6 +37,10 @@ export function readySandbox(pod: PodRuntime): PodSandboxStatus | undefined {
   return newest?.state === PodSandboxState.SANDBOX_READY ? newest : undefined;
 }
 
+/** Whether the pod has run, and all of it has stopped. */
+export const hasFinished = (pod: PodRuntime): boolean =>
+  pod.sandboxes.length > 0 && readySandbox(pod) === undefined && !pod.containers.some(isRunning);
+
 /** Addresses of the pod, in its own network namespace; none while it has no ready sandbox. */
 export function sandboxIps(pod: PodRuntime): string[] {
   const network = readySandbox(pod)?.network;

@@ -2,11 +2,15 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { isConditionTrue, isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
 import { BackOff } from '../back-off.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { waitFor } from '../events.ts';
+import { volumeDirectory } from '../paths.ts';
+import { nfs } from '../volumes/nfs.ts';
+import { silentShareAdvice } from '../volumes/nfs-unmount.ts';
 import { type Refusal, shortagesFor } from './admission.ts';
 import { isResized, withResourcesOf } from './allocation.ts';
 import { releaseClaims, releasePod, removeContainers, removePod } from './clean-up.ts';
@@ -15,7 +19,7 @@ import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { unsupportedByHost } from './host-support.ts';
 import { killContainers, killPod } from './kill.ts';
 import { lacksPort, misfit } from './node-fit.ts';
-import { hasStates, isRunning, readPodRuntime } from './pod-runtime.ts';
+import { hasFinished, hasStates, isRunning, readPodRuntime } from './pod-runtime.ts';
 import { newPodState, type PodState, podVersion, type Verdict } from './pod-state.ts';
 import { waitForPredecessors } from './predecessors.ts';
 import { podsToPreempt } from './preemption.ts';
@@ -54,7 +58,8 @@ export class PodWorker {
   /** No container of the pod runs, and none will start. Its volumes may still be mounted. */
   #hasStopped = false;
   #dirty = true;
-  #stopped = false;
+  /** Aborted when the worker is to end. */
+  readonly #stopping = new AbortController();
   #wakeUp: () => void = () => {};
   readonly #seenAt = performance.now();
   #starting: boolean;
@@ -149,7 +154,7 @@ export class PodWorker {
 
   /** Ends the worker, not the pod. */
   stop(): Promise<void> {
-    this.#stopped = true;
+    this.#stopping.abort();
     this.wake();
     return this.#running;
   }
@@ -164,6 +169,10 @@ export class PodWorker {
     this.#context.probes.forget(this.uid);
     const runtime = await readPodRuntime(this.#context.runtime, this.uid, this.state.runtime);
     await killContainers(this.#context, this.state.pod, runtime, new GracePeriod(this.#graceSeconds()));
+  }
+
+  get #stopped(): boolean {
+    return this.#stopping.signal.aborted;
   }
 
   #graceSeconds(): number {
@@ -210,8 +219,8 @@ export class PodWorker {
   }
 
   #retryAfter(error: unknown): number {
-    const { signal } = this.state.ending;
-    if (signal.aborted && error === signal.reason) return 0;
+    for (const { signal } of [this.state.ending, this.#stopping])
+      if (signal.aborted && error === signal.reason) return 0;
     const { namespace, name } = this.state.pod.metadata ?? {};
     if (error instanceof SyncError) {
       this.#context.logger.debug({ err: error, namespace, name }, 'pod sync is incomplete; will retry');
@@ -378,10 +387,21 @@ export class PodWorker {
     const context = this.#context;
     context.probes.stopLiveness(this.uid);
     state.runtime = await readPodRuntime(context.runtime, this.uid, state.runtime);
+    if (this.#removed && hasFinished(state.runtime)) {
+      // After a restart, the node may find hundreds of these. Nothing waits for them.
+      this.#hasStopped = true;
+      await this.#inRemovalQueue(() => this.#stopAndRelease());
+    } else await this.#stopAndRelease();
+    return 0;
+  }
+
+  async #stopAndRelease(): Promise<void> {
+    const { state } = this;
+    const context = this.#context;
     const wasReady = isPodReady(state.pod) || isConditionTrue(context.status.current(this.uid)?.conditions, 'Ready');
     if (!this.#removed) await reportStatus(context, state, false);
     if (wasReady && this.#grace === undefined) await this.#leaveEndpoints();
-    if (this.#stopped) return 0;
+    if (this.#stopped) return;
     await this.#kill();
     state.runtime = await readPodRuntime(context.runtime, this.uid, state.runtime);
     if (state.runtime.containers.some(isRunning)) throw new SyncError('a container is still running');
@@ -392,10 +412,12 @@ export class PodWorker {
     if (!this.#removed) await reportStatus(context, state, true);
     // Volumes and layers are removed in parallel, so that a stuck one does not keep the other on the disk.
     const isEvicted = (state.verdict?.reason ?? state.pod.status?.reason) === 'Evicted';
-    const steps = [releasePod(context, state.pod), ...(isEvicted ? [removeContainers(context, state)] : [])];
+    const steps = [
+      releasePod(context, state.pod, this.#stopping.signal),
+      ...(isEvicted ? [removeContainers(context, state)] : []),
+    ];
     for (const step of await Promise.allSettled(steps)) if (step.status === 'rejected') throw step.reason;
     this.#phase = 'terminated';
-    return 0;
   }
 
   /** The pod's own grace period begins after this wait, but a limit that the node has set includes it. */
@@ -424,20 +446,39 @@ export class PodWorker {
       this.#dirty = false;
       if (isKilling && !this.#removed) await reportStatus(this.#context, state, false);
     }
-    await killing;
+    await killing.catch(async (error: unknown) => {
+      await this.#reportFailedKill(error);
+      throw error;
+    });
+  }
+
+  async #reportFailedKill(error: unknown): Promise<void> {
+    const { paths, events } = this.#context;
+    const advice = await silentShareAdvice(volumeDirectory(paths, this.uid, nfs.name, ''), this.#stopping.signal);
+    if (this.#stopped) return;
+    events.pod(this.state.pod, 'Warning', 'FailedKillPod', `error killing pod: ${advice ?? errorMessage(error)}`);
+  }
+
+  /** The API server deletes a finished pod without a grace period, and does not wait for its node. */
+  #inRemovalQueue(remove: () => Promise<void>): Promise<void> {
+    const { namespace = '', deletionGracePeriodSeconds } = this.state.pod.metadata ?? {};
+    const isAwaited = !this.#removed && deletionGracePeriodSeconds !== 0;
+    return this.#context.removalQueue({ namespace, isAwaited, signal: this.#stopping.signal }, remove);
   }
 
   async #afterEnd(): Promise<number> {
     const { state } = this;
     const deleted = state.pod.metadata?.deletionTimestamp !== undefined;
     if (!this.#removed && !deleted) return resyncMs;
-    state.runtime = await readPodRuntime(this.#context.runtime, this.uid, state.runtime);
     if (!this.#removed) {
       await reportStatus(this.#context, state, true);
       await this.#context.status.flush(this.uid);
       if (this.#stopped) return resyncMs;
     }
-    await removePod(this.#context, state.pod, state.runtime);
+    await this.#inRemovalQueue(async () => {
+      state.runtime = await readPodRuntime(this.#context.runtime, this.uid, state.runtime);
+      await removePod(this.#context, state.pod, state.runtime, this.#stopping.signal);
+    });
     if (!this.#removed) await this.#deleteFromApi();
     this.#context.status.forget(this.uid);
     this.#phase = 'gone';

@@ -1,12 +1,11 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { isMountPoint } from '../../host/mount-table.ts';
-import { argv } from '../../lib/argv.ts';
 import { unbracketHost } from '../../lib/host-port.ts';
-import { runProgram } from '../../lib/run-program.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { mount, mountOptionsOf } from './mount.ts';
+import { unmountShare } from './nfs-unmount.ts';
 import type { VolumePlugin } from './plugin.ts';
 
 function explainFailure(cause: Error): never {
@@ -59,8 +58,8 @@ export const nfs: VolumePlugin = {
     }
     return { path: directory, readOnly: isReadOnly, measure: 'file-system' };
   },
-  async tearDown(directory) {
-    if (await isMountPoint(directory)) await runProgram('umount', argv`${directory}`);
+  async tearDown(directory, signal) {
+    await unmountShare(directory, signal);
     await rmdir(directory);
   },
 };

@@ -115,7 +115,8 @@ export interface VolumePlugin {
   setUp(request: VolumeRequest): Promise<MountedVolume>;
   /** The volume as an earlier `setUp` has left it, if it is whole. A running pod goes on with that when a refresh fails. */
   existing?(request: VolumeRequest): Promise<MountedVolume | undefined>;
-  tearDown(directory: string): Promise<void>;
+  /** `signal` aborts when the kubelet stops. The next one tries again. */
+  tearDown(directory: string, signal?: AbortSignal): Promise<void>;
   /** Returns the usage of all volumes of this kind that are set up, if they have no `measure`. */
   usage?(): Promise<VolumeUsage[]>;
 }

@@ -32,6 +32,11 @@ export async function reportingUnmount(
   }
 }
 
+/** A volume that is stuck must not keep the others, such as an emptyDir that fills the disk. Rejects once all steps have ended. */
+async function sideBySide(names: readonly string[], step: (name: string) => Promise<void>): Promise<void> {
+  for (const result of await Promise.allSettled(names.map(step))) if (result.status === 'rejected') throw result.reason;
+}
+
 /** Takes away what is on disk of a pod's volumes. */
 export async function tearDownAll(
   paths: KubeletPaths,
@@ -39,28 +44,23 @@ export async function tearDownAll(
   uid: string,
   metrics: VolumeMetrics,
   warn: Warn,
+  signal?: AbortSignal,
 ): Promise<void> {
   // First: they keep the volumes busy.
   await reportingUnmount('a subPath', warn, () => unmountBelow(subPathsDirectory(paths, uid)));
   await removeTree(subPathsDirectory(paths, uid));
   await removeTree(volumeDevicesDirectory(paths, uid));
+
   const root = volumesDirectory(paths, uid);
-  const failures: unknown[] = [];
-  const failed = (error: unknown): void => void failures.push(error);
-  for (const kind of await namesIn(root)) {
+  const tearDownKind = async (kind: string): Promise<void> => {
     const plugin = plugins.find((candidate) => candidate.name.replaceAll('/', '~') === kind);
-    // A volume that is stuck must not keep the others, such as an emptyDir that fills the disk.
-    try {
-      const earlierFailures = failures.length;
-      for (const name of await namesIn(join(root, kind)))
-        if (plugin !== undefined)
-          await reportingUnmount(`volume "${name}"`, warn, () =>
-            metrics.unmount(plugin.name, () => plugin.tearDown(join(root, kind, name))),
-          ).catch(failed);
-      if (failures.length === earlierFailures) await reportingUnmount(kind, warn, () => removeTree(join(root, kind)));
-    } catch (error) {
-      failed(error);
-    }
-  }
-  if (failures.length > 0) throw failures[0];
+    if (plugin !== undefined)
+      await sideBySide(await namesIn(join(root, kind)), (name) =>
+        reportingUnmount(`volume "${name}"`, warn, () =>
+          metrics.unmount(plugin.name, () => plugin.tearDown(join(root, kind, name), signal)),
+        ),
+      );
+    await reportingUnmount(kind, warn, () => removeTree(join(root, kind)));
+  };
+  await sideBySide(await namesIn(root), tearDownKind);
 }

@@ -54,7 +54,7 @@ export interface VolumeManager {
     hasSandbox?: boolean,
   ): Promise<ReadonlyMap<string, MountedVolume>>;
   /** Takes away all volumes of a pod by what is on disk. `pod` gets an event for each that fails or hangs. */
-  tearDown(uid: string, pod?: Pod): Promise<void>;
+  tearDown(uid: string, pod?: Pod, signal?: AbortSignal): Promise<void>;
   /** The usage of the volumes whose plugins report it. */
   usage(): Promise<VolumeUsage[]>;
   /** The part of `usage` that comes from CSI drivers. */
@@ -239,15 +239,16 @@ export function createVolumeManager(
       return all.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
     },
     driverUsage: async () => (await Promise.all(plugins.map((plugin) => plugin.usage?.() ?? []))).flat(),
-    async tearDown(uid, pod) {
+    async tearDown(uid, pod, signal) {
       measurable.delete(uid);
       metrics.removePod(uid);
       mountedPods.delete(uid);
       claims.delete(uid);
       singleWriters.release(uid);
-      await tearDownAll(paths, plugins, uid, metrics, (message) => {
-        if (pod !== undefined) events.pod(pod, 'Warning', 'FailedUnmount', message);
-      });
+      const warn = (message: string): void => {
+        if (pod !== undefined && !signal?.aborted) events.pod(pod, 'Warning', 'FailedUnmount', message);
+      };
+      await tearDownAll(paths, plugins, uid, metrics, warn, signal);
     },
   };
 }

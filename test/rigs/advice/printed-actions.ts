@@ -35,6 +35,7 @@ const phrases: Readonly<Record<string, RegExp>> = {
   'move away': /\bmove (it|<>) away/i,
   reboot: /\b(and|or|then|,) reboot\b/,
   fsck: /\b(with|need) fsck/,
+  'umount --force': /\bumount --force/,
   'kill process': /\bkill (process|-\w+) <>/,
   'delete the claim': /\bdelete (the|this) claim|create the claim again/i,
   'delete the HelmChart': /\bdelete the HelmChart/i,

@@ -68,4 +68,5 @@ export const notFollowed: Readonly<Record<string, string>> = {
   'systemctl restart': `${needsSystemd}; many trials restart balsad itself`,
   'systemctl start': needsSystemd,
   'systemctl stop': needsOldCluster,
+  'umount --force': "it needs the kernel's NFS client; test/stacks/dead-nfs-server.test.ts follows it",
 };
