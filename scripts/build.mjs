@@ -59,6 +59,7 @@ async function bundles() {
     {
       'raft-worker': 'daemon/store/embedded/raft-worker.ts',
       'yaml-worker': 'daemon/apimachinery/codec/yaml-worker.ts',
+      mail: 'daemon/health/notifications/mail.ts',
       sdk: 'sdk/index.ts',
       'plugin-process': 'sdk/plugin-process/main.ts',
       testing: 'sdk/test-cluster/index.ts',

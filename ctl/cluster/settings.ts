@@ -113,15 +113,17 @@ export async function changeSettings(
   return waitUntilApplied(program, [settingsComponents, ...(setsBackups ? [repositoryComponents] : [])], flags);
 }
 
-const notificationOptions = ['notifyUrl', 'notifyFormat', 'heartbeatUrl'];
-
 /** Has a server try the receivers, if one of the changes concerns them. */
 export async function testNotifications(
   program: Command,
   changes: readonly SettingChange[],
 ): Promise<ReceiverAnswer[]> {
-  const isSet = ({ name, value }: SettingChange) => value && notificationOptions.includes(findOption(name)?.name ?? '');
-  if (!changes.some(isSet)) return [];
+  // Without a value, the format is the default one, which needs a test too.
+  const needsTest = ({ name, value }: SettingChange): boolean => {
+    const option = findOption(name)?.name;
+    return option === 'notifyFormat' || (Boolean(value) && (option === 'notifyUrl' || option === 'heartbeatUrl'));
+  };
+  if (!changes.some(needsTest)) return [];
   const { answers } = await withSettings(program, (client) =>
     call<TestNotificationsResponse>((done) => client.testNotifications({}, done)),
   );

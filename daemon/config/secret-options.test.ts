@@ -4,7 +4,7 @@ import { findOption, rowsWithTraits, shownValue } from './cluster-settings.ts';
 /** Options that take any text, and neither hold a credential nor name a file of them. A URL's password is hidden in all. */
 const withoutCredentials = `
   dataDir runDir nodeName nodeExternalIp nodeLabel nodeTaint providerId join manifestsDir tlsSan storeEndpoints etcdCafile etcdCertfile
-  ingressTrustedProxies ingressAccessLog ingressDefaultCertificate acmeEmail acmeServer acmeCaFile clusterDomain resolvConf
+  ingressTrustedProxies ingressAccessLog ingressDefaultCertificate acmeEmail acmeServer acmeCaFile clusterDomain clusterName resolvConf
   loadBalancerPool cniBinDir externalCniConfDir externalCniBinDir podManifestPath imagesDir podLogsDir allowedUnsafeSysctls
   containerRuntimeEndpoint snapshotter defaultRuntime systemReserved kubeReserved evictionHard evictionSoft evictionSoftGracePeriod
   evictionMinimumReclaim imageCredentialProviderBinDir containerLogMaxSize etcdS3Endpoint etcdS3Bucket etcdS3Folder etcdS3Region

@@ -166,11 +166,12 @@ export const controlComponents = {
   }),
   notifications: on('server', {
     when: (config) => config.notifyUrl !== '' || config.heartbeatUrl !== '',
-    needs: ['store', 'applied-settings'],
+    needs: ['store', 'settings', 'applied-settings'],
     reads: ['isLeader'],
-    async start({ store: { running } }, { config, state, logger }) {
+    async start({ store: { running }, settings }, { config, state, logger }) {
       const { Notifier } = await import('../health/notifications/notifier.ts');
-      return new Notifier({ config, running, isLeader: () => state.isLeader, logger });
+      const clusterName = (): string => settings?.clusterNameIn(config) ?? config.nodeName;
+      return new Notifier({ config, running, clusterName, isLeader: () => state.isLeader, logger });
     },
     health: (notifier: Notifier) => notifier.problem(),
   }),

@@ -95,9 +95,11 @@ export function startEarlyControl(
       const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
       return runCallersJob({ client, agent, dialerFor }, job, caller, signal).finally(() => agent.destroy());
     },
-    async testNotifications() {
-      const { testReceivers } = await import('../health/notifications/receiver.ts');
-      return { answers: await testReceivers(config, needs.store.running.clusterId, new AbortController().signal) };
+    async testNotifications(settings) {
+      const { clusterOf, testReceivers } = await import('../health/notifications/receiver.ts');
+      const stored = await settings.storedConfig();
+      const cluster = clusterOf(needs.store.running.clusterId, settings.clusterNameIn(stored));
+      return { answers: await testReceivers(stored, cluster, new AbortController().signal) };
     },
     plugins: () => state.plugins?.status() ?? [],
     secretsKeys: needs['secrets-encryption'],

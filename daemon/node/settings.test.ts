@@ -351,3 +351,24 @@ t.test("an authentication file cannot name the cluster's configured issuer", asy
   const texts = { authenticationConfig: JSON.stringify(file) };
   t.throws(() => checkSettings({ config: { ...config, authenticationConfig: 'file' }, texts }), /is the issuer of/);
 });
+
+t.test('a server reads a setting that it has not applied, and names the cluster after the oldest server', async (t) => {
+  const { start } = createCluster(t);
+  const [b, a] = [await start('b'), await start('a')];
+  a.server.stop();
+  await b.set('notify-url', 'https://a.test/new');
+  t.equal(a.config.notifyUrl, '');
+  t.equal((await a.server.storedConfig()).notifyUrl, 'https://a.test/new');
+
+  t.equal(a.server.clusterNameIn(a.config), 'b');
+  await b.set('cluster-name', 'home');
+  t.equal(a.server.clusterNameIn(await a.server.storedConfig()), 'home');
+});
+
+t.test('a format of notifications is refused while a server does not know it', async (t) => {
+  const { start } = createCluster(t, 'b');
+  const a = await start('a');
+  await t.rejects(a.set('notify-format', 'discord'), /the server b does not know discord/);
+  await start('b');
+  await a.set('notify-format', 'discord');
+});

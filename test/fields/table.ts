@@ -562,7 +562,7 @@ const optionRows: readonly Row[] = [
   options(integration('daemon/disable'), 'disable externalCniConfDir externalCniBinDir'),
   options(integration('cluster/cluster-servers'), 'certificateLifetime'),
   options('test/rigs/hosts/selinux.ts', 'selinux'),
-  options(integration('daemon/evidence'), 'notifyUrl notifyFormat heartbeatUrl'),
+  options(integration('daemon/evidence'), 'notifyUrl notifyFormat clusterName heartbeatUrl'),
   options(integration('kubelet/shared-shims'), 'sharedShims'),
   options(integration('cluster/cluster-image-sharing'), 'copyImages'),
   options(unit('kubelet/node/eviction'), 'evictionBackupAllowance'),

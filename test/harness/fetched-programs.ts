@@ -15,6 +15,7 @@ export const fetched = {
   rclone: () => fetchRclone(),
   oldRclone: () => unpackPackages({ suite: 'bookworm', packages: ['rclone'] }),
   sshd: () => unpackPackages({ suite: 'bookworm', packages: ['openssh-server', 'libwrap0'] }),
+  smtpd: () => unpackPackages({ suite: 'trixie', packages: ['opensmtpd'], withDependencies: true }),
   sqlite: () => condaEnvironment(['sqlite']),
   traefik: () => condaEnvironment(['traefik']),
   etcd: () => unpackPackages({ suite: 'bookworm', packages: ['etcd-server', 'etcd-client'] }),

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import { flappingHoldMs } from '../../daemon/health/notifications/ledger.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import type { Namespace } from './namespace.ts';
 
@@ -41,7 +42,8 @@ export async function startNotificationReceiver(namespace: Namespace) {
     texts: (): string[] => bodies().map(({ text }) => text),
     /** Waits as long as the guide promises, and returns the messages since the last call. */
     async next(): Promise<string[]> {
-      await eventually('a notification', () => messages().length > taken, 180_000);
+      const isFlapping = bodies()[taken - 1]?.problems.some(({ flapping }) => flapping);
+      await eventually('a notification', () => messages().length > taken, 180_000 + (isFlapping ? flappingHoldMs : 0));
       const news = messages().slice(taken);
       taken += news.length;
       return news;

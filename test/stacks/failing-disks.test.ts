@@ -29,7 +29,7 @@ const [first, ...others] = servers;
 const joining = async (role) => [`--join=${first.namespace.address}`, `--token=${await first.createToken(role)}`];
 
 await t.test('the nodes start', { timeout: 600_000 }, async () => {
-  for (const server of servers) server.configure('--role=server', receiver.flag);
+  for (const server of servers) server.configure('--role=server');
   await first.start();
   for (const server of others) await server.start(undefined, await joining('server'));
   // A node that has a folder `store` does not join, so each store moves to its disk afterwards.
@@ -60,6 +60,9 @@ const untilNamed = (server, disk, fault, ...command) =>
     10_000,
   );
 
+/** A new URL is a new receiver, for which the faults of one node are no problem that flaps. */
+const notifyAnew = () => first.balsactlOutput('config', 'set', `notify-url=${receiver.url}/news#${Date.now()}`);
+
 async function untilHealthy() {
   const status = async () => {
     const { code, stdout } = await first.balsactl('status');
@@ -79,6 +82,7 @@ async function expectNotification(t, disk, fault) {
 
 for (const fault of ['slow', 'hung', 'read-only'])
   await t.test(`the leader's store is ${fault}`, { timeout: 600_000 }, async (t) => {
+    await notifyAnew();
     const leader = leaderOf(servers);
     const [disk, other] = [stores.get(leader), servers.find((server) => server !== leader)];
     t.teardown(() => disk.recover());
@@ -101,6 +105,7 @@ for (const fault of ['slow', 'hung', 'read-only'])
 for (const [name, disk] of Object.entries(ofAgent))
   for (const fault of Object.keys(words).filter((one) => one !== 'full' || name === 'local-path'))
     await t.test(`the agent's ${name} is ${fault}`, { timeout: 600_000 }, async (t) => {
+      await notifyAnew();
       const app = `${name.split('/')[0]}-${fault}`;
       t.teardown(() => disk.recover());
       // A disk of volumes is checked only while it is in use.

@@ -47,8 +47,9 @@ await t.test('the real ntfy and Alertmanager take an open problem, and its end',
   await node.kubectl(['run', 'broken', '--image=balsa.local/demo:v1', '--command', '--', 'false']);
   await eventually('both listen', () => Promise.all([ask(`${ntfy}/json?poll=1`), ask(alerts)]));
 
-  await node.balsactlOutput('config', 'set', `notify-url=${ntfy}`, 'notify-format=ntfy');
-  const hasMessage = async () => /"title":"Balsa: problem".*pod\/broken.*Next:/.test(await ask(`${ntfy}/json?poll=1`));
+  await node.balsactlOutput('config', 'set', `notify-url=${ntfy}`, 'notify-format=ntfy', 'cluster-name=Büro');
+  const hasMessage = async () =>
+    /"title":"Büro: [^"]*broken.*Cause:.*Next:.*"priority":4/.test(await ask(`${ntfy}/json?poll=1`));
   t.ok(await eventually('ntfy has the problem', hasMessage, promisedMs));
 
   await node.balsactlOutput('config', 'set', `notify-url=${alerts}`, 'notify-format=alertmanager');

@@ -115,7 +115,7 @@ export interface ControlServerOptions {
   readonly kubeletDialer?: KubeletDialer;
   readonly ownReport: ReportRouting['ownReport'];
   readonly runVolumeJob: RunVolumeJob;
-  readonly testNotifications: () => Promise<TestNotificationsResponse>;
+  readonly testNotifications: (settings: ServerSettings) => Promise<TestNotificationsResponse>;
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
   readonly externalJoinAddress?: string | undefined;
@@ -326,7 +326,6 @@ function settingsHandlers(options: ControlServerOptions): Handlers<SettingsServi
         return {};
       },
     ),
-    testNotifications: administrative('test notifications', options.testNotifications),
     silence: administrative('silence problems', async (request: SilenceRequest, { identity }) => {
       const until = await addSilence(options.store.store, request, identity.name, Date.now());
       options.logger.info({ user: identity.name, problem: request.id }, 'a problem was silenced');
@@ -336,6 +335,9 @@ function settingsHandlers(options: ControlServerOptions): Handlers<SettingsServi
       await endSilence(options.store.store, id, Date.now());
       return {};
     }),
+    testNotifications: administrative('test notifications', async () =>
+      options.testNotifications(started(options.settings?.())),
+    ),
     removePlugin: administrative('remove plugins', async ({ name }: RemovePluginRequest) => {
       await started(options.sharedPlugins?.()).remove(name);
       return {};

@@ -79,6 +79,8 @@ export class ServerSettings {
   #problems = new Map<string, string>();
   #isServing = false;
   #hasNewFile = false;
+  /** The oldest of the cluster's servers: the record lists them in the order of their first reports. */
+  #firstServer: string | undefined;
   /** The inputs of the last sync, if it left nothing to do but to poll files. A poll that finds the same ends early. */
   #idleInputs: unknown[] | undefined;
   /** The servers whose release gives agents' certificates the roles of their subjects. */
@@ -141,6 +143,16 @@ export class ServerSettings {
     return { record, modRevision: stored?.modRevision ?? 0 };
   }
 
+  /** The configuration by the settings that the store has now, which this server may not have applied yet. */
+  async storedConfig(): Promise<Config> {
+    const { record } = await this.read();
+    return record === undefined ? this.#options.node.config : this.#resolve(record, this.#values, ConfigError).config;
+  }
+
+  clusterNameIn({ clusterName, nodeName }: Config): string {
+    return clusterName || (this.#firstServer ?? nodeName);
+  }
+
   /** Stores all of `changes` or none; undefined is the default. Throws ConfigError if this server could not start with the result, or if it claims an address that is in use. */
   async change(changes: ReadonlyMap<string, Setting | undefined>): Promise<void> {
     for (;;) {
@@ -149,6 +161,7 @@ export class ServerSettings {
       const record = structuredClone(stored);
       for (const [name, setting] of changes) settle(record, name, setting);
       await this.#checkEdit(stored, record, ConfigError);
+      await this.#refuseUnknownFormat(record, changes.get('notifyFormat')?.value);
       refuseUnusable(this.#resolve(record, this.#values, ConfigError), [...changes.keys()]);
       if (await this.#write(record, modRevision)) return this.#follower.sync();
     }
@@ -184,6 +197,15 @@ export class ServerSettings {
     if (conflict !== undefined) throw new Failure(conflict);
   }
 
+  /** compat(0.5.0): Such a server would send nothing, and does not start with the URL of a mail server. */
+  async #refuseUnknownFormat({ servers }: SettingsRecord, format: unknown): Promise<void> {
+    if (format !== 'discord' && format !== 'telegram' && format !== 'email') return;
+    const members = await this.#options.running.store.members();
+    const earlier = members.find(({ name }) => name !== '' && !own(servers, name)?.sendsMail);
+    if (earlier !== undefined)
+      throw new ConfigError(`--notify-format: the server ${earlier.name} does not know ${format}: upgrade it first`);
+  }
+
   #report(): ServerReport {
     const { node, running } = this.#options;
     return {
@@ -195,6 +217,7 @@ export class ServerSettings {
       hasIngressPort: hasIngressPort(node.own),
       isInCloud: node.own.cloudProvider === 'external',
       bindsAgents: true,
+      sendsMail: true,
       files: fileDigests(node.wanted),
       fits: (row, setting) =>
         !isMissingFile(row, setting) && !(row.name === 'apiAddress' && setting.value === node.own.nodeIp),
@@ -234,6 +257,7 @@ export class ServerSettings {
       isStored = false;
     }
     if (isStored) node.remember(sharedValues(record, node.own), flagsOf(this.#values));
+    this.#firstServer = Object.keys(record.servers)[0];
     this.#want(record);
     this.serversWithWideAgentRights = members.filter((name) => name !== '' && !own(record.servers, name)?.bindsAgents);
 

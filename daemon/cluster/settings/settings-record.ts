@@ -23,6 +23,8 @@ export interface ServerRecord {
   readonly isInCloud: boolean;
   /** Set if the server binds agents' certificates to their nodes. compat(0.3.0): Absent up to 0.3.0, also after a rollback. */
   readonly bindsAgents?: true;
+  /** Set if the server can notify by e-mail, Discord and Telegram. compat(0.5.0): Absent up to 0.5.0. */
+  readonly sendsMail?: true;
   /** Short digests of its files that are not stored. */
   readonly files: Fingerprints;
 }

@@ -3,6 +3,7 @@
 import { formatDuration } from '../../apimachinery/duration.ts';
 import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
 import { type Amount, amountOf, kubeletSettings } from '../kubelet-settings.ts';
+import { httpUrlProblem, notifyUrlProblem } from '../notify-url.ts';
 import type { Config } from '../options.ts';
 import { firstBad, type OptionCheck, type Severity } from './check.ts';
 
@@ -67,18 +68,13 @@ export const valueChecks: readonly OptionCheck[] = [
       problem: (config) => tinySize(config[name]),
     }),
   ),
-  ...(['notifyUrl', 'heartbeatUrl'] as const).map(
-    (name): OptionCheck => ({
-      options: [name],
-      role: 'server',
-      severity: 'refuse',
-      // The value is a secret, and is not quoted.
-      problem: ({ [name]: url }) =>
-        url !== '' &&
-        !(/^https?:\/\//i.test(url) && URL.canParse(url)) &&
-        'give a URL that begins with https:// or http://',
-    }),
-  ),
+  { options: ['notifyUrl', 'notifyFormat'], role: 'server', severity: 'refuse', problem: notifyUrlProblem },
+  {
+    options: ['heartbeatUrl'],
+    role: 'server',
+    severity: 'refuse',
+    problem: ({ heartbeatUrl }) => heartbeatUrl !== '' && httpUrlProblem(heartbeatUrl),
+  },
   { options: ['evictionSoft', 'evictionHard'], role: 'agent', severity: 'warn', problem: softBelowHard },
   { options: ['nodeLabel'], role: 'agent', severity: 'warn', problem: ({ nodeLabel }) => repeatedKey(nodeLabel) },
   {

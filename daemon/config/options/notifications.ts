@@ -14,8 +14,15 @@ export const notificationOptions = {
       scope: 'cluster',
       kind: 'choice',
       fallback: 'json',
-      choices: ['json', 'ntfy', 'slack', 'alertmanager'],
+      choices: ['json', 'ntfy', 'slack', 'discord', 'telegram', 'email', 'alertmanager'],
       help: 'kind of receiver at --notify-url',
+    },
+    {
+      name: 'clusterName',
+      scope: 'cluster',
+      kind: 'string',
+      fallback: '',
+      help: "the cluster's name in the title of each notification; by default that of its oldest server",
     },
     {
       name: 'heartbeatUrl',

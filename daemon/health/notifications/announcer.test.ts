@@ -1,19 +1,21 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { Announcer } from './announcer.ts';
+import { formats } from './formats.ts';
 import { emptyLedger, maxAnnouncementsPerHour } from './ledger.ts';
+import { textOf } from './message.ts';
+import { lostNode, problem, workload } from './testing/problems.ts';
 
 const pollMs = 30_000;
-const problem = (id, more = {}) => ({ id, summary: id, next: 'look', ...more });
-const workload = (namespace, name) => problem(`${namespace}/${name}`, { namespace, mayFollowLostNode: true });
-const lostNode = problem('node/a', { isLostNode: true });
 
 function cluster() {
   const state = { time: 0, ledger: emptyLedger, isReceiverUp: true, isDiskFull: false, sent: [] };
   const newLeader = () => {
     state.announcer = new Announcer({
       clock: { now: () => state.time, elapsed: () => state.time },
-      repeats: false,
+      cluster: { id: 'c1', name: 'home' },
+      format: formats.json,
+      pause: async () => {},
       storage: {
         read: async () => state.ledger,
         async write(ledger) {
@@ -21,15 +23,17 @@ function cluster() {
           state.ledger = JSON.parse(JSON.stringify(ledger));
         },
       },
-      async send({ began, ended }) {
+      async send(news) {
+        const { began, ended } = news;
         if (!state.isReceiverUp) throw new Error('no answer');
+        state.text = textOf(news);
         state.sent.push([...began.map(({ id }) => `+${id}`), ...ended.map(({ id }) => `-${id}`)].join(' '));
       },
     });
   };
   const lasts = async (minutes, problems, isComplete = true) => {
     for (const end = state.time + minutes * 60_000; state.time < end; state.time += pollMs)
-      await state.announcer.observe({ problems, isComplete }).catch((error) => {
+      await state.announcer.observe({ problems, mayHide: () => !isComplete }).catch((error) => {
         if (!/no space|no answer/.test(error.message)) throw error;
       });
     return state.sent.splice(0);
@@ -77,10 +81,11 @@ t.test('a new leader repeats nothing, and calls off what the old one has announc
 });
 
 t.test('a dead node is one message, until a workload outlasts its return', async (t) => {
-  const { lasts } = cluster();
+  const { lasts, state } = cluster();
   const [web, db] = [workload('shop', 'web'), workload('shop', 'db')];
   const sent = [...(await lasts(1, [lostNode, web])), ...(await lasts(60, [lostNode, web, db]))];
   t.strictSame(sent, ['+node/a']);
+  t.match(state.text, 'Down with it: deployment/web in shop, deployment/db in shop\n');
   t.strictSame(await lasts(3, [lostNode, web, db, workload('blog', 'web')]), ['+blog/web'], 'a later one is its own');
   t.strictSame(await lasts(3, [db, workload('blog', 'web')]), ['+shop/db -node/a']);
 });
@@ -128,7 +133,7 @@ t.test('a volume that waits for a decision is sent at once, whatever was sent be
   );
   const before = [lostNode, ...others];
   const volume = workload('shop', 'db');
-  const waiting = (next) => problem(volume.id, { namespace: 'shop', needsDecision: true, next });
+  const waiting = (next) => problem(volume.id, { namespace: 'shop', needsDecision: true, next: { advice: next } });
   t.notMatch((await lasts(3, [...before, volume])).join(), volume.id, 'the lost node stands for the volume');
 
   t.strictSame(await lasts(0.5, [...before, waiting('restore')]), ['+shop/db']);
@@ -136,4 +141,46 @@ t.test('a volume that waits for a decision is sent at once, whatever was sent be
   newLeader();
   t.strictSame(await lasts(30, [...before, waiting('use-copy')]), []);
   t.match((await lasts(2, [lostNode])).join(), '-shop/db');
+});
+
+t.test("an application that a lost node's message has not named gets its own", async (t) => {
+  const { lasts, state } = cluster();
+  const many = Array.from({ length: 50 }, (_, index) => ({
+    kind: 'Deployment',
+    name: `${index}`,
+    namespace: 'tenant',
+  }));
+  const node = { ...lostNode, staysDown: [...many, workload('shop', 'db').object] };
+  t.strictSame(await lasts(3, [node]), ['+node/a']);
+  t.match(state.text, /Down with it: .*deployment\/db in shop, .* \d+ more\n/);
+  t.strictSame(await lasts(3, [node, workload('shop', 'db'), workload('shop', 'web')]), ['+shop/web']);
+});
+
+t.test('a warning is one message, until it becomes an outage', async (t) => {
+  const { lasts, newLeader, state } = cluster();
+  const filling = (percent) => problem('volume', { level: 'will-break', cause: `${percent}% full` });
+  t.strictSame(await lasts(2, [filling(85)]), ['+volume']);
+  newLeader();
+  t.strictSame([...(await lasts(1, [problem('volume')])), ...(await lasts(600, [filling(90)]))], []);
+  t.strictSame(await lasts(10, [problem('volume')]), ['+volume']);
+  t.match(state.text, /^home: volume\n/);
+  t.strictSame(await lasts(10, [filling(85)]), ['+volume']);
+  t.match(state.text, /^home: Warning: volume\n/);
+  t.strictSame(await lasts(2, []), ['-volume']);
+});
+
+t.test("a namespace's warnings do not delay its outage", async (t) => {
+  const { lasts } = cluster();
+  const warnings = Array.from({ length: 9 }, (_, index) => workload('constructor', index, { level: 'will-break' }));
+  await lasts(3, warnings);
+  t.strictSame(await lasts(2, [...warnings, workload('constructor', 'web')]), ['+constructor/web']);
+});
+
+t.test('a problem that flaps all night is five messages, and ends when it has stayed away', async (t) => {
+  const { lasts, state } = cluster();
+  const sent = [];
+  for (let turn = 0; turn < 50; turn++) sent.push(...(await lasts(4, [lostNode])), ...(await lasts(6, [])));
+  t.strictSame(sent, ['+node/a', '-node/a', '+node/a', '-node/a', '+node/a']);
+  t.match(state.text, 'It keeps coming back');
+  t.strictSame(await lasts(25, []), ['-node/a']);
 });

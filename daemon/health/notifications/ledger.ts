@@ -1,5 +1,7 @@
 // Decides which problems to announce, and which to call off. It does no I/O.
-import { maxProblemsPerNamespace, type StatusProblem } from '../../apimachinery/balsa/status-problem.ts';
+import { groupBy } from '../../lib/group-by.ts';
+import { own } from '../../lib/own-keys.ts';
+import { type Level, lostNodeKind, nextText, type Observation, type Problem, subjectText } from '../problem.ts';
 
 /** A problem must last this long, and stay away this long. A rollout, a drain or an election is over sooner. */
 export const holdMs = 75_000;
@@ -9,107 +11,197 @@ const pauseMs = 45_000;
 const gatherMs = 30_000;
 /** What begins this soon after the loss of a node is taken for its consequence. */
 const consequenceMs = 600_000;
+const maxNamesLength = 300;
 const hourMs = 3_600_000;
 /** Further problems of a namespace wait. Each announcement is followed by at most one all-clear. */
 export const maxAnnouncementsPerHour = 5;
+/** A problem that begins this often in an hour is flapping, and must stay away for `flappingHoldMs`. */
+const flappingCount = 3;
+export const flappingHoldMs = 1_800_000;
+/** Prometheus repeats the end of an alert for as long. */
+const repeatEndMs = 900_000;
 
-export interface OpenProblem extends StatusProblem {
-  /** When it was first seen, in ms since the epoch. */
+/** As much of a problem as may leave the cluster. compat(0.5.0): That release reads and writes these too. */
+export interface OpenProblem
+  extends Pick<Problem, 'id' | 'summary' | 'namespace' | 'node' | 'rule' | 'mayFollowLostNode' | 'needsDecision'> {
+  readonly cause?: string | undefined;
+  readonly next: string;
+  /** In ms since the epoch. */
   readonly since: number;
+  readonly level?: Level;
+  readonly isWarning?: boolean;
+  readonly isLostNode?: boolean;
+  readonly isFlapping?: boolean;
+  /** The cluster's ID when the problem began. A restore changes the ID, and an alert ends only under its own labels. */
+  readonly cluster?: string;
+  /** The application that is down, if it is one. */
+  readonly application?: string | undefined;
+  /** The applications that a lost node's message names. */
+  readonly staysDown?: readonly string[];
   /** The lost node's problem whose message stands for this one. */
   readonly coveredBy?: string;
 }
 
+export type EndedProblem = OpenProblem & { readonly endedAt: number };
+
 /** What the receiver has been told. It outlives the leader. */
 export interface Ledger {
   readonly open: Readonly<Record<string, OpenProblem>>;
-  /** By namespace: the times of the last hour's announcements. */
+  /** The times of the last hour's announcements, by `budgetOf` and by `historyOf`. */
   readonly announced: Readonly<Record<string, readonly number[]>>;
+  /** Recent ends, for a receiver to which they are repeated. */
+  readonly ended?: readonly EndedProblem[];
 }
 
 export const emptyLedger: Ledger = { open: {}, announced: {} };
 
-export interface Observation {
-  readonly problems: readonly StatusProblem[];
-  /** False if a part of the cluster could not be read: a problem that is not listed may then still exist. */
-  readonly isComplete: boolean;
-}
-
-export interface Step {
-  /** To be stored once the receiver has the news. */
-  readonly ledger: Ledger;
+export interface Changes {
   readonly began: readonly OpenProblem[];
   readonly ended: readonly OpenProblem[];
 }
 
+/** A namespace's warnings do not use up the messages for its outages. */
+const budgetOf = ({ namespace, isWarning }: OpenProblem): string[] =>
+  namespace === undefined ? [] : [isWarning ? `warnings:${namespace}` : namespace];
+const historyOf = ({ id, isWarning }: OpenProblem): string => `${isWarning ? 'warning' : 'problem'}:${id}`;
+
+/** Puts the cluster's own problems first, and then lets the namespaces take turns. */
+export function inTurns<T extends Pick<Problem, 'namespace'>>(items: readonly T[]): T[] {
+  const turns = [...groupBy(items, ({ namespace }) => namespace).values()].flatMap((group) =>
+    group.map((item, index) => ({ item, turn: item.namespace === undefined ? -1 : index })),
+  );
+  return turns.sort((a, b) => a.turn - b.turn).map(({ item }) => item);
+}
+
+/** Returns the ledger after the receiver has accepted `changes`. */
+export function afterSending(ledger: Ledger, { began, ended }: Changes, now: number): Ledger {
+  const open = new Map(Object.entries(ledger.open));
+  const announced = new Map(Object.entries(ledger.announced));
+  for (const { id } of ended) open.delete(id);
+  const replaced = began.flatMap(({ id }) => open.get(id) ?? []).filter(({ coveredBy }) => coveredBy === undefined);
+  for (const problem of began) {
+    open.set(problem.id, problem);
+    for (const key of [...budgetOf(problem), historyOf(problem)])
+      announced.set(key, [...(announced.get(key) ?? []), now].slice(-maxAnnouncementsPerHour));
+  }
+
+  const newlyEnded = [...ended, ...replaced].map((problem) => ({ ...problem, endedAt: now }));
+  return {
+    open: Object.fromEntries(open),
+    announced: Object.fromEntries(announced),
+    ended: [...(ledger.ended ?? []), ...newlyEnded],
+  };
+}
+
 /** Remembers since when each problem has been there, or gone. `elapsed` is a monotonic time. */
 export class ProblemTimes {
+  readonly #cluster: string;
+  /** By `timeKeys`. */
   #seenSince = new Map<string, number>();
   #lastSeen = new Map<string, number>();
   #goneSince = new Map<string, number>();
 
-  step(ledger: Ledger, observation: Observation, elapsed: number, now: number): Step {
-    const current = new Map(observation.problems.map((problem) => [problem.id, problem]));
-    const gone = Object.values(ledger.open).filter((one) => !current.has(one.id) && isConclusive(observation, one));
+  constructor(cluster: string) {
+    this.#cluster = cluster;
+  }
+
+  /** Returns what is due to be sent, and the ledger with the changes that need no message. */
+  step(ledger: Ledger, observation: Observation, elapsed: number, now: number): Changes & { ledger: Ledger } {
+    const { problems } = observation;
+    const present = new Set(problems.flatMap(timeKeys));
+    this.#follow([...present], elapsed);
+    const gone = Object.values(ledger.open).filter((one) => !present.has(timeKey(one)) && !observation.mayHide(one));
     this.#goneSince = new Map(gone.map(({ id }) => [id, this.#goneSince.get(id) ?? elapsed]));
-    this.#follow([...current.keys()], elapsed);
-    const isTold = (id: string): boolean => Object.hasOwn(ledger.open, id) && ledger.open[id]!.coveredBy === undefined;
-    const due = {
-      gone: dueAmong([...this.#goneSince], elapsed),
-      seen: dueAmong(
-        [...this.#seenSince].filter(([id]) => current.has(id) && !isTold(id)),
-        elapsed,
-      ),
-    };
-    const ended = gone.filter(({ id }) => due.gone.has(id));
+    const dueToEnd = dueAmong([...this.#goneSince], elapsed);
+    const ended = gone.filter(({ id, isFlapping }) =>
+      isFlapping ? elapsed - this.#goneSince.get(id)! >= flappingHoldMs : dueToEnd.has(id),
+    );
 
     const open = new Map(Object.entries(ledger.open).filter(([, one]) => !ended.includes(one)));
-    const seen = [...current.values()].map(
-      (problem): OpenProblem => ({
-        ...problem,
-        since: open.get(problem.id)?.since ?? Math.round(now - (elapsed - this.#seenSince.get(problem.id)!)),
-      }),
+    const entries = problems.map((problem) => this.#entryOf(problem, open.get(problem.id), elapsed, now));
+    const seen = entries.map((entry, index) => withApplications(entry, problems[index]!, entries));
+    const untold = seen.filter((problem) => isNews(problem, open.get(problem.id)));
+    const dueToBegin = dueAmong(
+      untold.map((problem) => [problem.id, this.#seenSince.get(timeKey(problem))!]),
+      elapsed,
     );
-    const lostNodes = [...open.values(), ...seen].filter(({ isLostNode }) => isLostNode);
+
+    const lostNodes = [...open.values(), ...untold].filter(({ isLostNode }) => isLostNode);
     const announced = recentAnnouncements(ledger, now);
     const began: OpenProblem[] = [];
-    for (const problem of seen) {
-      const { id, namespace } = problem;
+    const covered: Record<string, OpenProblem> = {};
+    for (const problem of untold) {
       // No wait can end such a problem, and neither an earlier message nor a namespace's limit may hide its command.
       if (problem.needsDecision) {
-        if (isTold(id) && ledger.open[id]!.next === problem.next) continue;
-        open.set(id, problem);
         began.push(problem);
         continue;
       }
+      const earlier = open.get(problem.id);
+      const isStillCovered = open.has(earlier?.coveredBy ?? '') && Boolean(earlier?.isWarning) === problem.isWarning;
+      if (!dueToBegin.has(problem.id) || isStillCovered) continue;
 
-      if (!due.seen.has(id) || open.has(open.get(id)?.coveredBy ?? '')) continue;
-
-      const coveredBy = lostNodes.find((node) => follows(problem, node))?.id;
+      const isTold = earlier !== undefined && earlier.coveredBy === undefined;
+      const coveredBy = isTold ? undefined : lostNodes.find((node) => standsFor(node, problem))?.id;
       if (coveredBy !== undefined) {
-        if (!open.has(id)) open.set(id, { ...problem, coveredBy });
+        covered[problem.id] = { ...problem, coveredBy };
         continue;
       }
-      if (namespace !== undefined) {
-        const times = announced.get(namespace) ?? [];
-        if (times.length >= maxAnnouncementsPerHour) continue;
-        announced.set(namespace, [...times, now]);
-      }
-      open.set(id, problem);
-      began.push(problem);
+      const spent = (key: string): number =>
+        (own(announced, key)?.length ?? 0) + began.filter((other) => budgetOf(other).includes(key)).length;
+      if (budgetOf(problem).some((key) => spent(key) >= maxAnnouncementsPerHour)) continue;
+      began.push({ ...problem, isFlapping: (announced[historyOf(problem)]?.length ?? 0) + 1 >= flappingCount });
     }
+
+    const kept = Object.entries(ledger.open).filter(([id, one]) => open.has(id) || one.coveredBy === undefined);
+    const recentEnds = (ledger.ended ?? []).filter(({ endedAt }) => Math.abs(now - endedAt) < repeatEndMs);
     return {
-      ledger: { open: Object.fromEntries(open), announced: Object.fromEntries(announced) },
+      ledger: { open: { ...Object.fromEntries(kept), ...covered }, announced, ended: recentEnds },
       began,
-      ended: ended.filter(({ coveredBy }) => coveredBy === undefined),
+      // A warning that follows an outage takes its place, since an all-clear would be untrue.
+      ended: ended.filter(({ id, coveredBy }) => coveredBy === undefined && !began.some((one) => one.id === id)),
     };
   }
 
-  #follow(ids: readonly string[], elapsed: number): void {
-    const paused = [...this.#lastSeen].filter(([, time]) => elapsed - time < pauseMs);
-    this.#lastSeen = new Map([...paused, ...ids.map((id) => [id, elapsed] as const)]);
-    this.#seenSince = new Map([...this.#lastSeen.keys()].map((id) => [id, this.#seenSince.get(id) ?? elapsed]));
+  /** Names each field, so that no log and no user's text is ever stored or sent. */
+  #entryOf(problem: Problem, earlier: OpenProblem | undefined, elapsed: number, now: number): OpenProblem {
+    const { id, summary, cause, level, namespace, node, rule, mayFollowLostNode, needsDecision, since = 0 } = problem;
+    const isWarning = level === 'will-break';
+    const firstSeen = Math.round(now - (elapsed - this.#seenSince.get(timeKey({ id, isWarning }))!));
+    const began = since > 0 && since < firstSeen ? since : firstSeen;
+    return {
+      id,
+      summary,
+      cause,
+      next: nextText(problem.next),
+      since: earlier !== undefined && Boolean(earlier.isWarning) === isWarning ? earlier.since : began,
+      level,
+      namespace,
+      node,
+      rule,
+      mayFollowLostNode,
+      needsDecision,
+      isWarning,
+      isLostNode: problem.kind === lostNodeKind,
+      cluster: this.#cluster,
+      application: level === 'down' && namespace !== undefined ? subjectText(problem.object) : undefined,
+    };
   }
+
+  #follow(keys: readonly string[], elapsed: number): void {
+    const paused = [...this.#lastSeen].filter(([, time]) => elapsed - time < pauseMs);
+    this.#lastSeen = new Map([...paused, ...keys.map((key) => [key, elapsed] as const)]);
+    this.#seenSince = new Map([...this.#lastSeen.keys()].map((key) => [key, this.#seenSince.get(key) ?? elapsed]));
+  }
+}
+
+/** An outage has a wait of its own, also if it began as a warning. The warning lasts during the outage. */
+const timeKey = ({ id, isWarning }: Pick<OpenProblem, 'id' | 'isWarning'>): string => (isWarning ? id : `down:${id}`);
+const timeKeys = ({ id, level }: Problem): string[] => (level === 'down' ? [id, `down:${id}`] : [id]);
+
+function isNews(problem: OpenProblem, earlier: OpenProblem | undefined): boolean {
+  if (earlier === undefined || earlier.coveredBy !== undefined) return true;
+  if (problem.needsDecision) return problem.next !== earlier.next;
+  return earlier.isWarning === true && !problem.isWarning;
 }
 
 /** Returns the IDs whose state has lasted long enough, given the time since which each has been so. */
@@ -124,15 +216,30 @@ const follows = (problem: OpenProblem, node: OpenProblem): boolean =>
   problem.since > node.since - holdMs &&
   problem.since < node.since + consequenceMs;
 
-/** In a namespace whose list is full, another problem may have taken this one's place. */
-function isConclusive({ problems, isComplete }: Observation, { namespace }: StatusProblem): boolean {
-  if (namespace === undefined) return isComplete;
-  return isComplete && problems.filter((one) => one.namespace === namespace).length < maxProblemsPerNamespace;
+/** An application that the node's message does not name gets a message of its own. */
+const standsFor = (node: OpenProblem, problem: OpenProblem): boolean =>
+  follows(problem, node) &&
+  (problem.application === undefined || node.staysDown?.includes(problem.application) === true);
+
+/** Adds to a lost node as many of the applications that are down with it as its message has room for. */
+function withApplications(node: OpenProblem, { staysDown = [] }: Problem, all: readonly OpenProblem[]): OpenProblem {
+  if (!node.isLostNode) return node;
+  const followers = inTurns(all.filter((one) => follows(one, node))).flatMap(({ application }) => application ?? []);
+  const names = [...new Set([...inTurns(staysDown).map(subjectText), ...followers])];
+  let length = 0;
+  const named = names.filter((name) => {
+    length += name.length + 2;
+    return length <= maxNamesLength;
+  });
+  return {
+    ...node,
+    staysDown: named.length < names.length ? [...named, `${names.length - named.length} more`] : named,
+  };
 }
 
-function recentAnnouncements({ announced }: Ledger, now: number): Map<string, readonly number[]> {
+function recentAnnouncements({ announced }: Ledger, now: number): Ledger['announced'] {
   const recent = Object.entries(announced).map(
-    ([namespace, times]) => [namespace, times.filter((time) => Math.abs(now - time) < hourMs)] as const,
+    ([key, times]) => [key, times.filter((time) => Math.abs(now - time) < hourMs)] as const,
   );
-  return new Map(recent.filter(([, times]) => times.length > 0));
+  return Object.fromEntries(recent.filter(([, times]) => times.length > 0));
 }

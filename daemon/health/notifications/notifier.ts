@@ -5,7 +5,7 @@ import { quorumProblemId } from '../../apimachinery/balsa/status-problem.ts';
 import { type ClusterStore, isExternal } from '../../cluster/cluster-store.ts';
 import { digestOf } from '../../config/cluster-settings.ts';
 import type { Config } from '../../config/options.ts';
-import { within } from '../../lib/bounded-wait.ts';
+import { sleepUnlessAborted, within } from '../../lib/bounded-wait.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -14,7 +14,7 @@ import { Announcer } from './announcer.ts';
 import { formats } from './formats.ts';
 import { inFile, inStore, type LedgerStorage } from './ledger-storage.ts';
 import { observeStatus, type StatusObservation } from './observe-status.ts';
-import { clusterNameOf, sendHeartbeat, sendNews } from './receiver.ts';
+import { clusterOf, sendHeartbeat, sendNews } from './receiver.ts';
 
 const pollMs = 28_000;
 const heartbeatMs = 60_000;
@@ -24,6 +24,7 @@ export interface NotifierOptions {
   readonly config: Config;
   readonly running: ClusterStore;
   readonly isLeader: () => boolean;
+  readonly clusterName: () => string;
   readonly logger: Logger;
 }
 
@@ -69,13 +70,15 @@ export class Notifier {
   }
 
   #announcer(storage: LedgerStorage): Announcer {
-    const { config, running } = this.#options;
-    const cluster = clusterNameOf(running.clusterId);
+    const { config, running, clusterName } = this.#options;
+    const { signal } = this.#stopping;
     return new Announcer({
       storage,
       clock: systemClock,
-      repeats: formats[config.notifyFormat].repeats === true,
-      send: (news) => sendNews(config, { ...news, cluster }, this.#stopping.signal),
+      cluster: clusterOf(running.clusterId, clusterName()),
+      format: formats[config.notifyFormat],
+      send: (news) => sendNews(config, news, signal),
+      pause: (ms) => sleepUnlessAborted(ms, signal),
     });
   }
 
@@ -103,18 +106,21 @@ export class Notifier {
     if (!hasQuorum) {
       const { problems, stores } = await observeStatus(config, this.#stopping.signal);
       const ofStore = problems.filter(({ id }) => [quorumProblemId, 'store', 'status'].includes(id));
-      return this.#ofQuorum.observe({ problems: this.#speaksWithoutQuorum(stores) ? ofStore : [], isComplete: false });
+      return this.#ofQuorum.observe({
+        problems: this.#speaksWithoutQuorum(stores) ? ofStore : [],
+        mayHide: () => true,
+      });
     }
 
-    await this.#ofQuorum.observe({ problems: [], isComplete: true });
+    await this.#ofQuorum.observe({ problems: [], mayHide: () => false });
     if (!isLeader()) return;
-    const { problems, isComplete } = await observeStatus(config, this.#stopping.signal);
+    const { problems, mayHide } = await observeStatus(config, this.#stopping.signal);
     this.#ofCluster ??= this.#announcer(inStore(running.store, this.#receiver));
     // A receiver need not be told afterwards that it was down.
     const others = problems.filter(
       ({ id, cause }) => !(id.endsWith('/notifications') && cause?.startsWith('notify-url')),
     );
-    await this.#ofCluster.observe({ problems: others, isComplete });
+    await this.#ofCluster.observe({ problems: others, mayHide });
   }
 
   async #beat(): Promise<void> {

@@ -32,7 +32,10 @@ export function credentialSources(config: Config, env: NodeJS.ProcessEnv): Map<s
     const value = formatValue(row, config[row.name]);
     if (value === '') continue;
     if (!row.secret) sources.set(row.name, () => passwordsInUrls(value));
-    else sources.set(row.name, () => (row.kind === 'path' ? textsAt(value).map(withoutPem) : [value]));
+    else
+      sources.set(row.name, () =>
+        row.kind === 'path' ? textsAt(value).map(withoutPem) : [value, ...passwordsInUrls(value.split('?')[0]!)],
+      );
   }
   // A stopped node's options do not name the copies of the cluster's stored files.
   sources.set('settings-files', () => textsAt(join(config.dataDir, 'settings-files')).map(withoutPem));

@@ -110,14 +110,37 @@ await t.test('setting a receiver tests it, and its URL stays secret', async (t) 
   const wrong = await server.balsactl('config', 'set', `notify-url=${receiver.url}/absent/s3cr3t`);
   t.match(wrong, { code: 1, stdout: /answered 404 Not Found/ });
 
-  const settings = { notifyUrl: `${receiver.url}/s3cr3t`, notifyFormat: 'slack', heartbeatUrl: `${receiver.url}/beat` };
+  const byMail = await said(
+    'config',
+    'set',
+    'notify-url=smtp://me:s3cr3t@127.0.0.1:2525?to=a@a.test',
+    'notify-format=email',
+  );
+  t.match(byMail, /cannot send through 127.0.0.1: connect ECONNREFUSED/);
+
+  const settings = {
+    notifyUrl: `${receiver.url}/s3cr3t`,
+    notifyFormat: 'slack',
+    clusterName: 'home',
+    heartbeatUrl: `${receiver.url}/beat`,
+  };
   const output = await server.balsactlOutput(
     'config',
     'set',
     ...Object.entries(settings).map((pair) => pair.join('=')),
   );
   t.match(output, /notify-url: test: .* 200 OK\nheartbeat-url: test: .* 200 OK/);
-  t.match(JSON.parse(receiver.requests.find(({ path }) => path === '/s3cr3t').body), { text: /This is a test/ });
-  const shown = [output, wrong.stderr, await said('config'), await said('status'), server.tail(5000), agent.tail(5000)];
+  t.match(JSON.parse(receiver.requests.find(({ path }) => path === '/s3cr3t').body), {
+    text: /^home: test.*This is a test/s,
+  });
+  const shown = [
+    output,
+    byMail,
+    wrong.stderr,
+    await said('config'),
+    await said('status'),
+    server.tail(5000),
+    agent.tail(5000),
+  ];
   t.notMatch(shown.join(), 's3cr3t');
 });
