@@ -184,3 +184,9 @@ t.test('a problem that flaps all night is five messages, and ends when it has st
   t.match(state.text, 'It keeps coming back');
   t.strictSame(await lasts(25, []), ['-node/a']);
 });
+
+t.test("a problem does not wait for another namespace's signs", async (t) => {
+  const { lasts } = cluster();
+  await lasts(0.5, [workload('shop', 'web')]);
+  t.strictSame(await lasts(1.5, [workload('shop', 'web'), workload('tenant', 'web')]), ['+shop/web']);
+});

@@ -112,7 +112,7 @@ export class ProblemTimes {
     this.#follow([...present], elapsed);
     const gone = Object.values(ledger.open).filter((one) => !present.has(timeKey(one)) && !observation.mayHide(one));
     this.#goneSince = new Map(gone.map(({ id }) => [id, this.#goneSince.get(id) ?? elapsed]));
-    const dueToEnd = dueAmong([...this.#goneSince], elapsed);
+    const dueToEnd = dueAmong(gone, ({ id }) => elapsed - this.#goneSince.get(id)!);
     const ended = gone.filter(({ id, isFlapping }) =>
       isFlapping ? elapsed - this.#goneSince.get(id)! >= flappingHoldMs : dueToEnd.has(id),
     );
@@ -121,10 +121,7 @@ export class ProblemTimes {
     const entries = problems.map((problem) => this.#entryOf(problem, open.get(problem.id), elapsed, now));
     const seen = entries.map((entry, index) => withApplications(entry, problems[index]!, entries));
     const untold = seen.filter((problem) => isNews(problem, open.get(problem.id)));
-    const dueToBegin = dueAmong(
-      untold.map((problem) => [problem.id, this.#seenSince.get(timeKey(problem))!]),
-      elapsed,
-    );
+    const dueToBegin = dueAmong(untold, (problem) => elapsed - this.#seenSince.get(timeKey(problem))!);
 
     const lostNodes = [...open.values(), ...untold].filter(({ isLostNode }) => isLostNode);
     const announced = recentAnnouncements(ledger, now);
@@ -204,11 +201,14 @@ function isNews(problem: OpenProblem, earlier: OpenProblem | undefined): boolean
   return earlier.isWarning === true && !problem.isWarning;
 }
 
-/** Returns the IDs whose state has lasted long enough, given the time since which each has been so. */
-function dueAmong(since: readonly (readonly [string, number])[], elapsed: number): Set<string> {
-  const lasting = (ms: number): string[] => since.filter(([, time]) => elapsed - time >= ms).map(([id]) => id);
-  const isGathering = lasting(holdMs - gatherMs).length > lasting(holdMs).length;
-  return new Set(lasting(isGathering ? holdMs + gatherMs : holdMs));
+/** Returns the IDs whose state has lasted long enough. A problem waits only for others of its own namespace. */
+function dueAmong(problems: readonly OpenProblem[], ageOf: (problem: OpenProblem) => number): Set<string> {
+  const due = [...groupBy(problems, ({ namespace }) => namespace).values()].flatMap((group) => {
+    const lasting = (ms: number): OpenProblem[] => group.filter((problem) => ageOf(problem) >= ms);
+    const isGathering = lasting(holdMs - gatherMs).length > lasting(holdMs).length;
+    return lasting(isGathering ? holdMs + gatherMs : holdMs);
+  });
+  return new Set(due.map(({ id }) => id));
 }
 
 const follows = (problem: OpenProblem, node: OpenProblem): boolean =>
