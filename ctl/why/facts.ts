@@ -71,6 +71,8 @@ export interface Facts {
   readonly isActive: boolean;
   /** Some objects are only supposed to be as they are, so a pod's status is no result of them; see what-if.ts. */
   readonly isSupposed?: true;
+  /** Runs the checks of one object, given by `keyOfName`. Only supposed facts need to know whose reads they answer. */
+  whileChecking?<T>(object: string, check: () => T): T;
   get<T extends KubernetesObject>(
     resource: Resource<T>,
     namespace: string | undefined,

@@ -80,7 +80,8 @@ export function walkFrom(
     visiting.add(key);
     onVisit?.(object);
     try {
-      return findingsOf(check(object, walk)).map((finding) =>
+      const run = (): readonly Finding[] => findingsOf(check(object, walk));
+      return (facts.whileChecking?.(key, run) ?? run()).map((finding) =>
         isCause(finding)
           ? { ...finding, path: [name, ...finding.path] }
           : { ...finding, evidence: finding.evidence ?? [], objects: [name], path: [name] },

@@ -1,5 +1,6 @@
 /** Runs the checks on a cluster in which some objects are different: as they were before a change, or would be after a command. */
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../daemon/apimachinery/resource.ts';
+import { isDisproved, type Outcome, type Sight } from './disproof.ts';
 import { type Cause, isTrouble, keyOfName, nameOf, type ObjectName } from './explanation.ts';
 import type { Facts, Selection } from './facts.ts';
 
@@ -9,9 +10,10 @@ export interface Supposed {
   readonly state: KubernetesObject | null;
 }
 
-/** The faults and warnings that the supposed states take away, and the faults that they add. */
+/** The faults and warnings that the supposed states are shown to take away, those that remain, and the faults that they add. */
 export interface Difference {
   readonly gone: ReadonlySet<string>;
+  readonly remaining: ReadonlySet<string>;
   readonly added: readonly Cause[];
 }
 
@@ -20,8 +22,18 @@ export type Suppose = (states: readonly Supposed[]) => Promise<Difference>;
 /** Equal for a cause in two walks, although its wording may differ. */
 export const identityOf = ({ id, path }: Cause): string => `${id} ${keyOfName(path.at(-1)!)}`;
 
-/** Events, logs and requests tell only of the real cluster, so these facts have none. */
-function supposedFacts(facts: Facts, states: readonly Supposed[]): Facts {
+/** Events, logs and requests tell only of the real cluster, so these facts have none. `sights` gets what the last walk could read. */
+function supposedFacts(facts: Facts, states: readonly Supposed[], sights: Map<string, Sight>): Facts {
+  let sight: Sight | undefined;
+  const noted = <T>(resource: string, name: string, answer: T): T => {
+    const unknown = sight?.unknown.get(resource) ?? new Set();
+    sight?.unknown.set(resource, answer === undefined ? unknown.add(name) : unknown);
+    return answer;
+  };
+  const ofPorts = <T>(answer: T): T => {
+    if (sight !== undefined && answer !== undefined) sight.hasSeenPorts = true;
+    return answer;
+  };
   const statesOf = (resource: Resource, namespace: string | undefined): Supposed[] =>
     states.filter(
       ({ name }) =>
@@ -34,23 +46,38 @@ function supposedFacts(facts: Facts, states: readonly Supposed[]): Facts {
     thorough: facts.thorough,
     isActive: facts.isActive,
     isSupposed: true,
+    whileChecking(object, check) {
+      const outer = sight;
+      // A walk is repeated until all that it asks for is read.
+      if (outer === undefined) sights.clear();
+      sight = sights.get(object) ?? { unknown: new Map(), hasFailed: false, hasSeenPorts: false };
+      sights.set(object, sight);
+      try {
+        return check();
+      } catch (error) {
+        sight.hasFailed = true;
+        throw error;
+      } finally {
+        sight = outer;
+      }
+    },
     get<T extends KubernetesObject>(resource: Resource<T>, namespace: string | undefined, name: string) {
       const supposed = statesOf(resource, namespace).find((one) => one.name.name === name);
-      return supposed ? (supposed.state as T | null) : facts.get(resource, namespace, name);
+      const found = supposed ? (supposed.state as T | null) : facts.get(resource, namespace, name);
+      return noted(resource.resource, `${namespace}/${name}`, found);
     },
     list<T extends KubernetesObject>(resource: Resource<T>, selection: Selection = {}) {
       const supposed = statesOf(resource, selection.namespace);
       const replaced = new Set(supposed.map(({ name }) => keyOfName(name)));
       const isSelected = ({ metadata }: KubernetesObject): boolean =>
         (selection.labels?.matches(metadata?.labels) ?? true) && (selection.name ?? metadata?.name) === metadata?.name;
-      return facts
-        .list(resource, selection)
+      return noted(resource.resource, `${selection.namespace}`, facts.list(resource, selection))
         ?.filter((object) => !replaced.has(keyOfName(nameOf(object))))
         .concat(supposed.flatMap(({ state }) => (state && isSelected(state) ? (state as T) : [])));
     },
-    listByName: (resource, namespace) => facts.listByName(resource, namespace),
-    listeningPorts: (pod) => facts.listeningPorts(pod),
-    acceptsConnection: (pod, port) => facts.acceptsConnection(pod, port),
+    listByName: (resource, namespace) => noted(resource, namespace, facts.listByName(resource, namespace)),
+    listeningPorts: (pod) => ofPorts(facts.listeningPorts(pod)),
+    acceptsConnection: (pod, port) => ofPorts(facts.acceptsConnection(pod, port)),
     serverComponents: () => facts.serverComponents(),
     events: () => [],
     warnings: () => [],
@@ -71,21 +98,26 @@ export function supposer(
   facts: Facts,
   walk: (start: KubernetesObject, facts: Facts) => Promise<readonly Cause[]>,
 ): Suppose {
-  const troubleWith = async (states: readonly Supposed[]): Promise<Map<string, Cause>> => {
+  const outcomeWith = async (states: readonly Supposed[]): Promise<Outcome> => {
     const own = states.find(({ name }) => keyOfName(name) === keyOfName(nameOf(start)));
-    const causes = own?.state === null ? [] : await walk(own?.state ?? start, supposedFacts(facts, states));
-    return new Map(causes.filter(isTrouble).map((cause) => [identityOf(cause), cause]));
+    const sights = new Map<string, Sight>();
+    const causes = own?.state === null ? [] : await walk(own?.state ?? start, supposedFacts(facts, states, sights));
+    return { causes, sights };
   };
-  let present: ReadonlyMap<string, Cause> | undefined;
+  const troubleIn = ({ causes }: Outcome): Map<string, Cause> =>
+    new Map(causes.filter(isTrouble).map((cause) => [identityOf(cause), cause]));
+  let known: Outcome | undefined;
   return async (states) => {
-    present ??= await troubleWith([]);
-    const [before, after] = [present, await troubleWith(states)];
+    known ??= await outcomeWith([]);
+    const [present, supposed] = [known, await outcomeWith(states)];
+    const [before, after] = [troubleIn(present), troubleIn(supposed)];
     // Only faults of the changed objects count as new: others may just have been hidden by the fault that is gone.
     const touched = new Set(states.map(({ name }) => keyOfName(name)));
     const isNew = ([identity, { severity, path }]: [string, Cause]): boolean =>
       severity === 'fault' && !before.has(identity) && touched.has(keyOfName(path.at(-1)!));
     return {
-      gone: new Set([...before.keys()].filter((identity) => !after.has(identity))),
+      gone: new Set([...before.values()].filter((cause) => isDisproved(cause, present, supposed)).map(identityOf)),
+      remaining: new Set(after.keys()),
       added: [...after].filter(isNew).map(([, cause]) => cause),
     };
   };

@@ -62,7 +62,7 @@ async function isBlamed(change: Change, id: CauseId = 'CrashLoop'): Promise<bool
     ]),
     now: 50 * minute,
     proven: new Map([[change, new Set()]]),
-    suppose: async () => ({ gone: new Set(), added: [] }),
+    suppose: async () => ({ gone: new Set(), remaining: new Set(), added: [] }),
     subjectOf: () => ({ object: pod, pod, workload: workload(0) }),
   };
   return (await blame([cause], evidence, 0)).has(cause) || coincidences(cause, evidence) !== undefined;

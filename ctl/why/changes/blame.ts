@@ -88,7 +88,19 @@ export function stateBefore({ place, before }: Change, timelines: Evidence['time
   return { name, state: before && present ? asRestored(before.object, present) : (before?.object ?? null) };
 }
 
-/** Finds for each change the causes that the state before it does not have. A state with a fault of its own proves nothing. */
+/** The object as a change has left it, rebuilt from the history in the same way. */
+function stateAfter(change: Change, timelines: Evidence['timelines']): Supposed {
+  const name = nameAt(change.place);
+  const { changes = [], states = [] } = timelines.get(keyOfName(name)) ?? {};
+  const next = changes.find(({ revision }) => revision > change.revision);
+  return next ? stateBefore(next, timelines) : { name, state: states.at(-1)?.object ?? null };
+}
+
+/**
+ * Finds for each change the causes that the state after it has, and the state before it does not. Both are needed: the state
+ * before a change also lacks all later changes, and whatever the history does not record. A state with a fault of its own
+ * proves nothing.
+ */
 async function proofs({ timelines, suppose, proven }: Evidence, since: number): Promise<void> {
   const tried = allChanges(timelines).filter(
     ({ type, place, time }) => type !== 'Created' || (restricts.test(place.resource.kind) && time > since),
@@ -97,7 +109,8 @@ async function proofs({ timelines, suppose, proven }: Evidence, since: number): 
   for (const change of tried.slice(0, maxSuppositions)) {
     if (proven.has(change) || performance.now() > end) continue;
     const { gone, added } = await suppose([stateBefore(change, timelines)]);
-    proven.set(change, added.length === 0 ? gone : new Set());
+    const after = added.length === 0 && gone.size > 0 ? await suppose([stateAfter(change, timelines)]) : undefined;
+    proven.set(change, new Set([...gone].filter((identity) => after?.remaining.has(identity))));
   }
 }
 

@@ -194,7 +194,9 @@ const lifted: readonly (readonly [RegExp, (parts: readonly string[], namespace: 
     /violates PodSecurity "(\w+)/,
     ([level], namespace, facts) => {
       const labels = facts.get(namespaces, undefined, namespace, quiet)?.metadata.labels;
-      return (labels?.['pod-security.kubernetes.io/enforce'] ?? level) !== level;
+      const enforced = labels?.['pod-security.kubernetes.io/enforce'] ?? level;
+      // The controller's next attempt shows whether the pods meet another level. A supposed cluster makes no attempt.
+      return facts.isSupposed ? enforced === 'privileged' : enforced !== level;
     },
   ],
   [/webhook "([^"]+)"/, ([name], _, facts) => configurationOf(name, facts) === null],
