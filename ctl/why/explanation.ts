@@ -11,7 +11,7 @@ export const causeIds = [
   ...['Quota', 'LimitRange', 'PodSecurity', 'AdmissionDenied', 'WebhookDown', 'PluginFailed', 'MissingServiceAccount'],
   ...['CreateFailed'],
   ...['RolloutPaused', 'RolloutStuck', 'RollingOut', 'NoEligibleNode', 'JobFailed', 'JobStuck', 'Suspended'],
-  ...['Autoscaler'],
+  ...['Autoscaler', 'MixedBuilds'],
   ...['SelectorMatchesNothing', 'SelectorMismatch', 'TargetPort', 'NoEndpoints', 'ScaledToZero'],
   ...['LoadBalancerPending', 'NetworkPolicy', 'ExternalName'],
   ...['NameNotResolved', 'ConnectionFailed', 'RequestFailed'],

@@ -6,6 +6,7 @@ import { inOtherNamespaces } from '../near-miss.ts';
 import type { Check } from '../walk.ts';
 import { eventOf, type Subject } from './container-subject.ts';
 import { diagnosisText, remedyStep, unexplained } from './diagnosis.ts';
+import { withRegistryService } from './node-clients.ts';
 import { changeTemplate } from './pod-owner.ts';
 
 /** The kubelet's texts, as in Kubernetes. They choose which message is quoted. */
@@ -33,5 +34,7 @@ export const imagePull: Check<Subject> = (subject, walk) => {
   const next = `${unexplained}: name an image that it can pull, or load it with balsactl image import`;
   if (diagnosis === undefined) return { ...found, summary, ...changeTemplate(pod, walk, next) };
   const detail = diagnosis.field === 'image' ? `: ${diagnosis.finding}` : ` ${diagnosisText(diagnosis, pod, spec)}`;
-  return { ...found, summary: summary + detail, ...remedyStep(diagnosis, pod, walk) };
+  const pull = { ...found, summary: summary + detail, ...remedyStep(diagnosis, pod, walk) };
+  const hasNoAnswer = diagnosis.reason === 'RegistryUnreachable' || diagnosis.reason === 'PullFailed';
+  return hasNoAnswer ? withRegistryService(pull, spec.image ?? '', pod, walk) : pull;
 };

@@ -6,6 +6,7 @@ import { own } from '../../../daemon/lib/own-keys.ts';
 import type { CauseId, Step } from '../explanation.ts';
 import type { Check } from '../walk.ts';
 import { diagnosisText, remedyStep } from './diagnosis.ts';
+import { withNfsService } from './node-clients.ts';
 
 export const nodeLogStep = ({ metadata, spec }: Pod): Step => ({
   next: `on node ${spec.nodeName}, search journalctl -u balsad for ${metadata.name}, and check the runtime and the mounts with`,
@@ -39,7 +40,13 @@ export const setUpFailed: Check<Pod> = (pod, walk) => {
   if (id === undefined) return undefined;
   const summary = `${what} on node ${pod.spec.nodeName}`;
   const found = { id, severity: 'fault', summary, evidence: [event?.message ?? ''] } as const;
-  if (diagnosis)
-    return { ...found, summary: `${summary} ${diagnosisText(diagnosis, pod)}`, ...remedyStep(diagnosis, pod, walk) };
+  if (diagnosis) {
+    const failure = {
+      ...found,
+      summary: `${summary} ${diagnosisText(diagnosis, pod)}`,
+      ...remedyStep(diagnosis, pod, walk),
+    };
+    return withNfsService(failure, diagnosis.field, pod, walk);
+  }
   return { ...found, ...(multiAttachText.test(event?.message ?? '') ? { next: multiAttach } : nodeLogStep(pod)) };
 };

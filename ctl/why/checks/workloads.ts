@@ -15,6 +15,7 @@ import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
 import { commandFor, editCommand, labelText, lastEdited, shortName } from '../words.ts';
 import { checkLastCreate, explainRefusal } from './admission.ts';
 import { followEndedPods } from './ended-pods.ts';
+import { checkBuilds } from './mixed-builds.ts';
 import { checkOutdatedPods } from './outdated.ts';
 import { followPods } from './pod.ts';
 import { isKnownReady, troubledNodes } from './pod-node.ts';
@@ -54,6 +55,7 @@ const checkPods: Check<Workload> = (workload, walk) => {
   const leaving = owned.filter((pod) => pod.metadata.deletionTimestamp);
   return [
     ...followPods(owned.filter(isPodActive), walk),
+    ...checkBuilds(workload, owned.filter(isPodActive), walk),
     ...followPods(leaving, walk).filter(isFault),
     ...followEndedPods(owned, countsOf(workload), walk),
   ];

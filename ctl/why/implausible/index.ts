@@ -19,11 +19,13 @@ import { declaredPorts } from './ports.ts';
 import { programInspections } from './program.ts';
 import { quotedInspections } from './quoted.ts';
 import { rights } from './rbac.ts';
+import { serviceLinks } from './service-links.ts';
 import { variableInspections } from './variables.ts';
 import { volumeAccess } from './volume-access.ts';
 
 const inspections: readonly Inspection[] = [
   ...variableInspections,
+  serviceLinks,
   ...fileInspections,
   volumeAccess,
   imageVolumes,

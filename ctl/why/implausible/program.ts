@@ -12,7 +12,7 @@ const maxCommandLength = 160;
 
 const statusOf = ({ pod, container }: Inspected) => statusesOf(pod).find(({ name }) => name === container.name);
 
-const programOf = (image = ''): string => /([^/:@]+)(:[^/@]*)?(@.*)?$/.exec(image)?.[1] ?? '';
+export const programOf = (image = ''): string => /([^/:@]+)(:[^/@]*)?(@.*)?$/.exec(image)?.[1] ?? '';
 
 /** Says that an image is named after a container of another workload, and not after this one. */
 export function borrowedImage({

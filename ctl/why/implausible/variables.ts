@@ -5,11 +5,16 @@ import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { keysOf, knowsVariables, originOf, type Setting, type Source } from '../settings/settings.ts';
 import { some } from '../words.ts';
 import { type Doubts, type Inspected, type Inspection, logged } from './doubt.ts';
+import { serviceLinksOf } from './service-links.ts';
 
 const variablesOf = ({ settings }: Inspected): Setting[] => settings.filter(({ type }) => type === 'variable');
 
 /** Variables of the image, the shell and the kubelet. */
 const givenAnyway = /^(HOME|HOSTNAME|PATH|PWD|USER|RANDOM|IFS|UID|KUBERNETES_\w+|\w+_SERVICE_(HOST|PORT\w*))$/;
+const isGiven = (name: string, inspected: Inspected): boolean =>
+  givenAnyway.test(name) ||
+  (name.includes('_PORT') && serviceLinksOf(inspected).some(({ variable }) => variable === name));
+
 const saysAbsent =
   /not (set|specified|defined|found|provided)|unset|unbound|undefined|required|must|missing|empty|KeyError|\bno\b/i;
 
@@ -49,7 +54,7 @@ const absent: Inspection = (inspected) => {
   const asked = askedFor(inspected);
   const unasked = variables.filter(({ name }) => !asked.has(name));
   return [...asked].flatMap(([name, { by, line }]): Doubts => {
-    if (givenAnyway.test(name) || variables.some((one) => one.name === name)) return [];
+    if (variables.some((one) => one.name === name) || isGiven(name, inspected)) return [];
     const lacks = `${by} asks for the variable ${name}, which the env of container ${container.name} lacks`;
     const near = unasked.find((one) => typoOf(name, [one.name]) || one.name.endsWith(`_${name}`));
     if (near !== undefined) {
@@ -154,7 +159,7 @@ const unresolved: Inspection = (inspected) => {
   return texts.flatMap(({ where, value, later }) =>
     [...value.matchAll(/(?<!\$)\$\(([A-Z][A-Z\d_]+)\)/g)].flatMap(([reference, name = '']): Doubts => {
       const isLate = later.includes(name) && where !== `variable ${name}` && !container.envFrom;
-      if (givenAnyway.test(name) || (names.includes(name) && !isLate)) return [];
+      if ((names.includes(name) && !isLate) || isGiven(name, inspected)) return [];
       const near = typoOf(name, names);
       const reason = isLate
         ? `${name} comes after it in env`
