@@ -73,6 +73,7 @@ const mechanisms: readonly Mechanism[] = [
       // These read only the host's configuration, /proc and /sys.
       ...inKubelet('container/cgroup', 'container/dns.ts', 'container/security-context.ts', 'container/swap.ts'),
       ...inKubelet('diagnosis/executable-format.ts', 'diagnosis/probes.ts', 'pods/host-support.ts'),
+      ...inKubelet('diagnosis/limits/cgroup-readings.ts', 'diagnosis/limits/open-files.ts'),
       ...inKubelet('pods/endpoint-removal.ts', 'pods/start-container.ts'),
       ...inLocalPath('disk/project-quota.ts', 'disk/xfs-image.ts'),
       // These keep records, links and mount points in directories that no container has.
