@@ -39,6 +39,7 @@ import { type RegistrySettings, writeHostsFiles } from './registries/containerd-
 import { usersHostsDirectories } from './registries/private-registry.ts';
 import { loadProfileForStackedLabels } from './security-modules/apparmor-profile.ts';
 import { labelShippedContainerd } from './security-modules/selinux-host.ts';
+import { endStuckShims, silentShims } from './shims/before-containerd-starts.ts';
 import { leaveLauncher } from './shipped-crun.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
@@ -58,6 +59,8 @@ export interface ContainerdOptions {
   readonly selinux?: boolean;
   /** From --private-registry. */
   readonly registrySettings?: RegistrySettings | undefined;
+  /** Whether a kubelet follows, which ends stuck shims more gently than a start of containerd can. */
+  readonly hasKubelet?: boolean;
   /** Runs before each start, restart or adoption, and prevents it by rejecting. */
   readonly beforeStart?: () => Promise<void>;
 }
@@ -68,7 +71,7 @@ export interface Containerd {
   /** Where it keeps pods' network namespaces, unless that is /run/netns. */
   readonly privateNetnsDir: string | undefined;
   readonly socket: string;
-  /** Why the drop-in files, or some of their keys, are not in effect. */
+  /** Why the configuration, the drop-in files or some of their keys are not in effect. */
   readonly problem: string | undefined;
   /**
    * Leaves containerd running while it has pods: it reads their output, and they would block without it. The next start restarts it.
@@ -172,6 +175,37 @@ function hasOurPullVariables(pid: number): boolean {
   );
 }
 
+/** A restart of balsad is also one of containerd, which then takes a new program, environment and CA certificates. */
+const restartRequestOf = ({ dataDir, runDir }: ContainerdOptions): string =>
+  join(containerdStateDir(dataDir, runDir), 'restart');
+
+const requestRestart = (options: ContainerdOptions): Promise<void> =>
+  writeFile(restartRequestOf(options), '').catch((err: unknown) =>
+    options.logger.warn({ err }, 'the next start will adopt containerd instead of restarting it'),
+  );
+
+/** Returns the containerd that an earlier balsad has left, unless it is to be restarted. */
+async function earlierToKeep(
+  options: ContainerdOptions,
+  pid: number | undefined,
+  hasNewConfig: boolean,
+): Promise<{ pid: number; problem?: string } | undefined> {
+  if (pid === undefined) return undefined;
+  const { dataDir, runDir, hasKubelet, logger } = options;
+  const hasOurVariables = hasOurPullVariables(pid);
+  const isCurrent = hasOurVariables && !existsSync(restartRequestOf(options));
+  if (!hasNewConfig && (isCurrent || isNearlyFull(join(dataDir, 'containerd')))) return { pid };
+
+  // A restart would kill the containers of a shim that is only slow, and keep the node NotReady for one that is stuck.
+  const shims = hasKubelet ? await silentShims(join(containerdStateDir(dataDir, runDir), 'containerd.sock')) : [];
+  if (shims.length === 0) return undefined;
+  logger.warn({ shims }, 'a containerd shim does not answer, so containerd is not restarted this time');
+  await requestRestart(options);
+  if (!hasNewConfig && hasOurVariables) return { pid };
+  const cause = `a shim (process ${shims.join(', ')}) did not answer when balsad started`;
+  return { pid, problem: `containerd keeps its previous settings, because ${cause}: restart balsad again` };
+}
+
 async function answers(socket: string): Promise<boolean> {
   if (!existsSync(socket)) return false;
   const runtime = connectRuntime(`unix://${socket}`);
@@ -221,8 +255,6 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     pidFile: join(state, 'containerd.pid'),
     gracefulStop: { signal: 'SIGTERM', timeoutMs: 10_000 },
   };
-  /** A restart of balsad is also one of containerd, which then takes a new program, environment and CA certificates. */
-  const restartRequest = join(state, 'restart');
   const socketNames = socketNamesOf(options.runDir);
   const isReady = async (): Promise<boolean> => {
     if (!(await answers(socket))) return false;
@@ -232,11 +264,12 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     return true;
   };
   const stopped = new AbortController();
-  const start = (): Promise<void> => {
+  const start = async (): Promise<undefined> => {
+    await endStuckShims(socket, logger);
     stopped.signal.throwIfAborted();
-    for (const file of [socket, restartRequest]) rmSync(file, { force: true });
+    for (const file of [socket, restartRequestOf(options)]) rmSync(file, { force: true });
     const command = { program, args: ['--config', configFile], variables, env: ownEnvironment() };
-    return supervisor.start(command, isReady).catch((error: unknown) => {
+    await supervisor.start(command, isReady).catch((error: unknown) => {
       throw containerdStartError(error, join(directory, 'root'));
     });
   };
@@ -252,26 +285,23 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     logger,
   });
 
-  const adoptOrStart = async (hasChanged: boolean): Promise<void> => {
-    const earlier = recordedPid(service);
-    const isCurrent = earlier !== undefined && hasOurPullVariables(earlier) && !existsSync(restartRequest);
-    const isUsable = earlier !== undefined && !hasChanged && (isCurrent || isNearlyFull(directory));
-    if (!isUsable || !(await supervisor.adopt(earlier, isReady))) {
-      await supervisor.stop();
-      await start();
-    }
+  const adoptOrStart = async (hasChanged: boolean): Promise<string | undefined> => {
+    const earlier = await earlierToKeep(options, recordedPid(service), hasChanged);
+    if (earlier !== undefined && (await supervisor.adopt(earlier.pid, isReady))) return earlier.problem;
+    await supervisor.stop();
+    return start();
   };
   let problem: string | undefined;
-  const configure = async (launch: (hasChanged: boolean) => Promise<void>): Promise<void> => {
+  const configure = async (launch: (hasChanged: boolean) => Promise<string | undefined>): Promise<void> => {
     await options.beforeStart?.();
-    let unknownKeys: string | undefined;
+    let lesserProblem: string | undefined;
     const launchWith = async (dropIns: DropIns): Promise<void> => {
       stopped.signal.throwIfAborted();
       const { hasChanged, base } = await writeConfig(options, configFile, socket, dropIns);
-      await launch(hasChanged);
-      unknownKeys = await reportUnknownKeys({ program, configFile, base, dropIns, logger });
+      const outdated = await launch(hasChanged);
+      lesserProblem = (await reportUnknownKeys({ program, configFile, base, dropIns, logger })) ?? outdated;
     };
-    problem = (await startWithDropIns(directory, launchWith, logger)) ?? unknownKeys;
+    problem = (await startWithDropIns(directory, launchWith, logger)) ?? lesserProblem;
   };
   await Promise.all([shareNetnsDirectory(options), prepareSecurityModules(options)]);
   await configure(adoptOrStart);
@@ -288,7 +318,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   };
   const end = async ({ removePods = false } = {}): Promise<void> => {
     if (!release()) return;
-    if (removePods) await removeAllPods(`unix://${socket}`);
+    if (removePods) await endStuckShims(socket, logger).then(() => removeAllPods(`unix://${socket}`));
     await supervisor.stop();
     await (removePods ? removeSocketNames : unlinkSocket)(socketNames);
     // With no containerd left, nobody else would ever end these.
@@ -307,10 +337,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     async stop() {
       const isOnFullDisk = existsSync(directory) && isNearlyFull(directory);
       if (!isOnFullDisk && findShims(socket).length === 0) return end();
-      if (!release()) return;
-      await writeFile(restartRequest, '').catch((err: unknown) =>
-        logger.warn({ err }, 'the next start will adopt containerd instead of restarting it'),
-      );
+      if (release()) await requestRestart(options);
     },
     end,
   };

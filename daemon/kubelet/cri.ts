@@ -3,6 +3,7 @@ import {
   AuthConfig,
   CgroupDriver,
   ContainerFilter,
+  ContainerStatsFilter,
   ImageSpec,
   ImageServiceService as Images,
   PodSandboxFilter,
@@ -62,7 +63,13 @@ function streamingUrl({ url }: { url: string }): string {
 
 interface OciImage {
   readonly architecture?: string;
-  readonly config?: { Entrypoint?: string[] | null; Cmd?: string[] | null; Env?: string[] | null; WorkingDir?: string };
+  readonly config?: {
+    Entrypoint?: string[] | null;
+    Cmd?: string[] | null;
+    Env?: string[] | null;
+    WorkingDir?: string;
+    StopSignal?: string;
+  };
 }
 
 const imageConfigOf = (image: OciImage | undefined): ImageConfig | undefined =>
@@ -72,6 +79,7 @@ const imageConfigOf = (image: OciImage | undefined): ImageConfig | undefined =>
     cmd: image.config?.Cmd ?? [],
     workingDir: image.config?.WorkingDir ?? '',
     path: image.config?.Env?.findLast((variable) => variable.startsWith('PATH='))?.slice('PATH='.length),
+    stopSignal: image.config?.StopSignal,
   };
 
 /** Told of each call that has ended: its method, how long it took, and whether it failed. */
@@ -137,7 +145,8 @@ function runtimeCalls(call: Call) {
     async updatePodCidr(podCidr) {
       await call(Runtime.updateRuntimeConfig, { runtimeConfig: { networkConfig: { podCidr } } });
     },
-    listContainerStats: async () => (await call(Runtime.listContainerStats, { filter: undefined })).stats,
+    listContainerStats: async (filter) =>
+      (await call(Runtime.listContainerStats, { filter: filter && ContainerStatsFilter.fromPartial(filter) })).stats,
     listPodSandboxStats: async () => (await call(Runtime.listPodSandboxStats, { filter: undefined })).stats,
   } satisfies Partial<ContainerRuntime>;
 }

@@ -57,6 +57,7 @@ export interface ImageConfig {
   readonly workingDir: string;
   /** The image's variable PATH. */
   readonly path: string | undefined;
+  readonly stopSignal?: string | undefined;
 }
 
 export interface RegistryAuth {
@@ -111,7 +112,7 @@ export interface ContainerRuntime {
   /** Calls back whenever a sandbox or a container has changed its state. Settles when the runtime ends the stream. */
   followEvents?(onEvent: () => void, signal: AbortSignal): Promise<void>;
 
-  listContainerStats(): Promise<readonly ContainerStats[]>;
+  listContainerStats(filter?: { podSandboxId: string }): Promise<readonly ContainerStats[]>;
   listPodSandboxStats(): Promise<readonly PodSandboxStats[]>;
 
   listImages(): Promise<readonly Image[]>;

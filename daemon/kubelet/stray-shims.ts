@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
-import { processesWith } from '../lib/processes.ts';
+import { childrenOf, processesWith, signalProcess, statOf } from '../lib/processes.ts';
 
 const pollMs = 30_000;
 
@@ -22,11 +22,6 @@ function workingDirectory(pid: number): string {
   }
 }
 
-const processes = (): number[] =>
-  readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name))
-    .map(Number);
-
 /** All shims of the containerd behind `socket`. */
 export function findShims(socket: string): number[] {
   return processesWith(
@@ -34,14 +29,10 @@ export function findShims(socket: string): number[] {
   );
 }
 
-const parentOf = (pid: number): number => Number(/^PPid:\s+(\d+)$/m.exec(read(`/proc/${pid}/status`))?.[1]);
-
-const childrenOf = (parent: number): number[] => processes().filter((pid) => parentOf(pid) === parent);
-
 /** The shims of the containers whose bundles are in the directory. */
 function shimsInUse(bundles: string): number[] {
   const names = existsSync(bundles) ? readdirSync(bundles) : [];
-  return names.map((name) => parentOf(Number(read(join(bundles, name, 'init.pid')))));
+  return names.flatMap((name) => statOf(Number(read(join(bundles, name, 'init.pid'))))?.parent ?? []);
 }
 
 /**
@@ -55,18 +46,10 @@ export function findStrayShims(socket: string): number[] {
   return withoutBundle.filter((pid) => !inUse.has(pid));
 }
 
-function kill(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-  }
-}
-
 /** Ends a shim and what runs below it. */
 export function endShim(pid: number): void {
-  for (const child of childrenOf(pid)) kill(child);
-  kill(pid);
+  for (const child of childrenOf(pid)) signalProcess(child, 'SIGKILL');
+  signalProcess(pid, 'SIGKILL');
 }
 
 /**

@@ -20,6 +20,40 @@ export const commandLineOf = (pid: number): string[] => readProc(pid, 'cmdline')
 /** False for a zombie too, which has closed its files. */
 export const isRunning = (pid: number): boolean => /\) [^ZX] [^)]*$/.test(readProc(pid, 'stat'));
 
+export interface ProcessStat {
+  /** One letter, as `ps` shows it. */
+  readonly state: string;
+  readonly parent: number;
+  /** Differs between two processes that had the same pid. */
+  readonly startTime: string;
+}
+
+function parseStat(text: string): ProcessStat | undefined {
+  // The fields follow the program's name, which may hold any character.
+  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+  const [state, parent, startTime] = [fields[0], fields[1], fields[19]];
+  return state && startTime ? { state, parent: Number(parent), startTime } : undefined;
+}
+
+/** Undefined for a process that has ended and been collected. */
+export const statOf = (pid: number): ProcessStat | undefined => parseStat(readProc(pid, 'stat'));
+
+export function threadStatesOf(pid: number): string[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`).flatMap((id) => parseStat(readProc(pid, `task/${id}/stat`))?.state ?? []);
+  } catch (error) {
+    if (hasEnded(error)) return [];
+    throw error;
+  }
+}
+
+const allProcesses = (): number[] => readdirSync('/proc').map(Number).filter(Number.isInteger);
+
+export const childrenOf = (parent: number): number[] => allProcesses().filter((pid) => statOf(pid)?.parent === parent);
+
+/** The lines that name the process's cgroups. */
+export const cgroupsOf = (pid: number): string => readProc(pid, 'cgroup');
+
 /** As `NAME=value`. */
 export const environmentOf = (pid: number): string[] => readProc(pid, 'environ').split('\0').slice(0, -1);
 
@@ -28,19 +62,13 @@ export const isInOurPidNamespace = (pid: number): boolean => !/^NSpid:\t\d+\t/m.
 
 /** Passes over containers: reading a command line blocks for as long as its process waits for a page from a hung share. */
 export const processesWith = (matches: (commandLine: readonly string[]) => boolean): number[] =>
-  readdirSync('/proc')
-    .map(Number)
-    .filter((pid) => Number.isInteger(pid) && isInOurPidNamespace(pid) && matches(commandLineOf(pid)));
+  allProcesses().filter((pid) => isInOurPidNamespace(pid) && matches(commandLineOf(pid)));
 
 /** For each process, the lines that name its cgroups. */
-export const cgroupsInUse = (): string[] =>
-  readdirSync('/proc')
-    .map(Number)
-    .filter(Number.isInteger)
-    .map((pid) => readProc(pid, 'cgroup'));
+export const cgroupsInUse = (): string[] => allProcesses().map(cgroupsOf);
 
 /** Sends a signal to a process that may have ended. */
-export function signalProcess(pid: number, signal: NodeJS.Signals): void {
+export function signalProcess(pid: number, signal: NodeJS.Signals | number): void {
   try {
     process.kill(pid, signal);
   } catch (error) {

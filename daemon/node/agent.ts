@@ -95,6 +95,7 @@ export function startOwnContainerd(_: unknown, { config, logger }: Context): Pro
     defaultRuntime,
     selinux: config.selinux,
     registrySettings,
+    hasKubelet: true,
     beforeStart: () => refuseLostRootUnderPods(config),
     pauseImage,
     logger,

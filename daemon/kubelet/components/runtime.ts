@@ -25,9 +25,10 @@ import type { KubeletMetrics } from '../kubelet-metrics.ts';
 import type { CgroupDriver, ContainerRuntime } from '../runtime.ts';
 import { checkRuntime } from '../runtime-check.ts';
 import { isContainerd2, traitsOf } from '../runtime-traits.ts';
-import { withSharedShims } from '../shims/shim-groups.ts';
+import { shimsOfContainerd, withSharedShims } from '../shims/shim-groups.ts';
+import { ShimWatch } from '../shims/shim-watch.ts';
 import { keepingAddresses } from './offline.ts';
-import type { KubeletComponentContext } from './table.ts';
+import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 
 export interface Runtime {
   readonly cri: ContainerRuntime;
@@ -99,7 +100,7 @@ const withDurablePulls = (cri: ContainerRuntime, layers: DurableLayers | undefin
 
 /** Connects to the container runtime, repairs what a power cut has left, and imports the images that ship with Balsa if they are missing. */
 export async function openRuntime(
-  _: unknown,
+  { events }: KubeletNeeds<'events'>,
   { options, signal, settings, metrics, onStop }: KubeletComponentContext,
 ): Promise<Runtime> {
   const { host, offline, logger } = options;
@@ -147,7 +148,13 @@ export async function openRuntime(
   }
   if (traits.sharesImages) adapted = sparingUsersImages(adapted, join(options.dataDir, 'kubelet/pulled-images.json'));
   if (offline !== undefined) adapted = keepingAddresses(adapted, offline);
-  if (root && options.sharesShims && isContainerd2(version)) adapted = withSharedShims(adapted, systemClock);
+  if (root && options.sharesShims && isContainerd2(version))
+    adapted = withSharedShims(adapted, shimsOfContainerd(socket), systemClock);
+  if (root) {
+    const shims = new ShimWatch({ runtime: adapted, socket, cgroups, events, logger });
+    onStop(() => shims.stop());
+    adapted = shims.runtime;
+  }
   return {
     cri: adapted,
     layers,

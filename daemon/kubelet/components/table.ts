@@ -71,7 +71,6 @@ const without =
 
 /** The parts of the kubelet. They share much state, so the node restarts them together. */
 export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
-  runtime: row({ start: openRuntime }),
   events: row({
     start(_, { options: { client, nodeName, offline, logger }, onStop }) {
       if (offline !== undefined) return createKubeletEvents(eventsToLog(logger), nodeName);
@@ -82,6 +81,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
       return createKubeletEvents(recorder, nodeName, diagnoses);
     },
   }),
+  runtime: row({ needs: ['events'], start: openRuntime }),
   pods: row({ needs: ['runtime', 'events'], start: createPodParts }),
   'volume-jobs': row({
     needs: ['pods'],

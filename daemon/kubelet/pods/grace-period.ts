@@ -1,6 +1,6 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 
-const defaultGraceSeconds = 30;
+export const defaultGraceSeconds = 30;
 /** A longer timer would fire at once. */
 export const maxTimerMs = 2 ** 31 - 1;
 

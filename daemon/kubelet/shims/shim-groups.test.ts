@@ -2,13 +2,16 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { annotations } from '../container/labels.ts';
-import { maxPodsPerShim, stuckAfterMs, withSharedShims } from './shim-groups.ts';
+import { answerValidMs, maxPodsPerShim, stuckAfterMs, withSharedShims } from './shim-groups.ts';
 
 /** A runtime whose starts end when the test says so. */
 function heldRuntime() {
   const clock = new ManualClock();
   const starts = [];
   const stopped = [];
+  const removed = [];
+  /** `pid` is that of the shim that new sandboxes get. */
+  const shim = { pid: 1, isRunning: true, answers: true };
   const runtime = withSharedShims(
     {
       runPodSandbox: (config) =>
@@ -17,6 +20,12 @@ function heldRuntime() {
           starts.push({ id, group: config.annotations[annotations.shimGroup], finish: () => resolve(id), reject });
         }),
       stopPodSandbox: async (id) => void stopped.push(id),
+      removePodSandbox: async (id) => void removed.push(id),
+    },
+    {
+      of: (id) => ({ pid: shim.pid, startTime: '', address: starts.find((one) => one.id === id).group, version: 3 }),
+      isRunning: () => shim.isRunning,
+      answers: async () => shim.answers,
     },
     clock,
   );
@@ -29,7 +38,7 @@ function heldRuntime() {
     await running;
     return starts.at(-1);
   }
-  return { runtime, clock, starts, stopped, begin, start };
+  return { runtime, clock, starts, stopped, removed, shim, begin, start };
 }
 
 t.test('a group has a bounded number of pods, all of one namespace', async (t) => {
@@ -80,5 +89,32 @@ t.test('a stuck shim gets no new pod, and holds up no stop', async (t) => {
   await clock.advance(stuckAfterMs);
   await stopping;
   t.strictSame(stopped, [first.id]);
+  t.not((await start()).group, first.group);
+});
+
+t.test('the group of a shim that has died or does not answer gets no new pod', async (t) => {
+  const { clock, shim, start } = heldRuntime();
+  const first = await start();
+  shim.isRunning = false;
+  const second = await start();
+  t.not(second.group, first.group);
+
+  shim.isRunning = true;
+  await clock.advance(answerValidMs);
+  t.equal((await start()).group, second.group);
+  shim.answers = false;
+  await clock.advance(answerValidMs);
+  t.notOk([first.group, second.group].includes((await start()).group));
+});
+
+t.test("a sandbox that has started another shim on its group's socket is removed", async (t) => {
+  const { starts, removed, shim, begin, start } = heldRuntime();
+  const first = await start();
+  const second = begin();
+  await nextTurn();
+  shim.pid = 2;
+  starts[1].finish();
+  await t.rejects(second, /shim \(process 1\) went away/);
+  t.strictSame(removed, [starts[1].id]);
   t.not((await start()).group, first.group);
 });

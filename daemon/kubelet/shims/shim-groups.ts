@@ -4,11 +4,30 @@ import { within } from '../../lib/bounded-wait.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { annotations } from '../container/labels.ts';
 import type { ContainerRuntime, PodSandboxConfig } from '../runtime.ts';
+import { pingWithin } from './ping-shim.ts';
+import { isSameShim, type Shim, shimOf, stateOf } from './shim-process.ts';
 
 /** A shim that is killed takes its pods with it. */
 export const maxPodsPerShim = 16;
 /** A shim with a call that has taken this long may be stuck, and gets no new pod. */
 export const stuckAfterMs = 20_000;
+/** A shim is asked before a pod joins it, unless it has answered within this time. */
+export const answerValidMs = 1000;
+const answerTimeoutMs = 5000;
+
+/** What the groups need to know about the shims' processes. */
+export interface Shims {
+  of(sandboxId: string): Shim | undefined;
+  /** False for a shim that has ended, or was stopped by a signal. */
+  isRunning(shim: Shim): boolean;
+  answers(shim: Shim): Promise<boolean>;
+}
+
+export const shimsOfContainerd = (socket: string): Shims => ({
+  of: (sandboxId) => shimOf(socket, sandboxId),
+  isRunning: (shim) => stateOf(shim) === 'running',
+  answers: async (shim) => (await pingWithin(answerTimeoutMs, shim)) === 'answered',
+});
 
 interface Call {
   readonly startedAt: number;
@@ -23,15 +42,22 @@ interface Group {
   readonly sandboxIds: Set<string>;
   readonly starts: Set<Call>;
   readonly stops: Set<Call>;
+  /** Undefined until the first sandbox runs, and for a runtime with another kind of shim. */
+  shim: Shim | undefined;
+  answeredAt: number;
+  /** The shim has died or failed to answer. The group never gets another pod. */
+  isRetired: boolean;
 }
 
 /** The groups are only in memory, so after a restart or an upgrade new pods get new shims. */
 class ShimGroups {
   readonly #runtime: ContainerRuntime;
+  readonly #shims: Shims;
   readonly #clock: Clock;
   readonly #groups = new Set<Group>();
 
-  constructor(runtime: ContainerRuntime, clock: Clock) {
+  constructor(runtime: ContainerRuntime, shims: Shims, clock: Clock) {
+    this.#shims = shims;
     this.#runtime = runtime;
     this.#clock = clock;
   }
@@ -39,9 +65,15 @@ class ShimGroups {
   async runPodSandbox(config: PodSandboxConfig, handler: string): Promise<string> {
     const namespace = config.metadata?.namespace ?? '';
     let group = this.#groupWithRoom(namespace);
-    // Two sandboxes that both find no shim would race for its socket.
-    while (group?.sandboxIds.size === 0) {
-      await this.#startsEnded(group);
+    while (group !== undefined) {
+      const { shim, answeredAt } = group;
+      // Two sandboxes that both find no shim would race for its socket.
+      if (group.sandboxIds.size === 0) await this.#startsEnded(group);
+      else if (shim === undefined) break;
+      else if (!this.#shims.isRunning(shim)) group.isRetired = true;
+      else if (this.#clock.elapsed() - answeredAt < answerValidMs) break;
+      else if (await this.#shims.answers(shim)) group.answeredAt = this.#clock.elapsed();
+      else group.isRetired = true;
       group = this.#groupWithRoom(namespace);
     }
 
@@ -49,9 +81,30 @@ class ShimGroups {
     const inGroup = { ...config, annotations: { ...config.annotations, [annotations.shimGroup]: chosen.id } };
     return this.#track(chosen, chosen.starts, async () => {
       const id = await this.#runtime.runPodSandbox(inGroup, handler);
-      chosen.sandboxIds.add(id);
+      await this.#admit(chosen, id);
       return id;
     });
+  }
+
+  /**
+   * A sandbox that cannot connect to its group's shim starts another shim on the same socket. If the shim dies while several
+   * sandboxes start, each may take the socket from the one before. containerd cannot reach a shim without a socket after its
+   * next restart, and then kills the pods. So a sandbox that has got another shim is removed before any container runs in it.
+   */
+  async #admit(group: Group, id: string): Promise<void> {
+    const shim = this.#shims.of(id);
+    const expected = group.shim;
+    if (shim !== undefined && shim.address === expected?.address && !isSameShim(shim, expected)) {
+      group.isRetired = true;
+      await this.#runtime.stopPodSandbox(id);
+      await this.#runtime.removePodSandbox(id);
+      throw new Error(
+        `its containerd shim (process ${expected.pid}) went away meanwhile; the next attempt gets a new one`,
+      );
+    }
+    group.shim ??= shim;
+    group.answeredAt = this.#clock.elapsed();
+    group.sandboxIds.add(id);
   }
 
   async stopPodSandbox(id: string): Promise<void> {
@@ -70,13 +123,23 @@ class ShimGroups {
     return [...this.#groups].find(
       (group) =>
         group.namespace === namespace &&
+        !group.isRetired &&
         group.sandboxIds.size + group.starts.size < maxPodsPerShim &&
         !this.#isStuck(group),
     );
   }
 
   #newGroup(namespace: string): Group {
-    const group: Group = { id: randomUUID(), namespace, sandboxIds: new Set(), starts: new Set(), stops: new Set() };
+    const group: Group = {
+      id: randomUUID(),
+      namespace,
+      sandboxIds: new Set(),
+      starts: new Set(),
+      stops: new Set(),
+      shim: undefined,
+      answeredAt: 0,
+      isRetired: false,
+    };
     this.#groups.add(group);
     return group;
   }
@@ -101,8 +164,8 @@ class ShimGroups {
 }
 
 /** For Balsa's own containerd, from 2.0 on: there a pod's containers follow its sandbox into the shim. */
-export function withSharedShims(runtime: ContainerRuntime, clock: Clock): ContainerRuntime {
-  const groups = new ShimGroups(runtime, clock);
+export function withSharedShims(runtime: ContainerRuntime, shims: Shims, clock: Clock): ContainerRuntime {
+  const groups = new ShimGroups(runtime, shims, clock);
   return {
     ...runtime,
     runPodSandbox: (config, handler, options) =>
