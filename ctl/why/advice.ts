@@ -14,6 +14,7 @@ const annotation = 'remove the quoted annotation, or give it a value that docs/r
 const caBundle = 'let caCertificateRefs name a ConfigMap with a PEM certificate in ca.crt';
 const address = "remove spec.addresses, or name a free address of the load balancer's pool";
 const failedPod = 'see in balsactl events what ended that pod; if it was evicted, raise its requests';
+const lostShim = "the pod is not to blame; if it happens again, look for the shim's process in the node's journal";
 const schedule = 'set spec.schedule to five cron fields that some date matches, such as "0 3 * * *"';
 const metricsAdapter = 'install a metrics adapter that serves this metric, or remove it from spec.metrics';
 
@@ -35,6 +36,8 @@ const byReason: Readonly<Record<string, string>> = {
   BandwidthNotLimited: "load the kernel's traffic shaping modules on the node, or remove the bandwidth annotations",
   UnsupportedMountOption: 'remove those mountOptions, and set them where the node mounts the file system',
   ResizeError: 'resize the pod to more than it uses now, or create it again with the new size',
+  ShimStuck: lostShim,
+  ShimDied: lostShim,
   // Nodes, and the cluster's own objects
   FailedNodeAllocatableEnforcement:
     "let balsad write to the pods' cgroup; balsactl doctor on that node checks the cgroups",

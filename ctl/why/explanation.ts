@@ -6,7 +6,7 @@ export const causeIds = [
   ...['ImagePull', 'Restarted', 'LoggedError', 'SuspectVariable', 'LimitReached'],
   ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate'],
   ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],
-  ...['Starting', 'InitWaits', 'SidecarRuns'],
+  ...['Starting', 'InitWaits', 'SidecarRuns', 'ShimUnresponsive'],
   ...['Unschedulable', 'SchedulingGates', 'NoScheduler'],
   ...['Quota', 'LimitRange', 'PodSecurity', 'AdmissionDenied', 'WebhookDown', 'PluginFailed', 'MissingServiceAccount'],
   ...['CreateFailed'],

@@ -24,6 +24,7 @@ import { followPaths } from './pod-network.ts';
 import { atRisk, isKnownReady, nodeDown, troubledNodes } from './pod-node.ts';
 import { checkReferences } from './pod-references.ts';
 import { isBeingSetUp, nodeLogStep, setUpFailed } from './pod-set-up.ts';
+import { shimSilent, silentShimEvent } from './pod-shim.ts';
 import { checkScheduling } from './scheduling.ts';
 import { checkLingering } from './sidecar.ts';
 import { checkSubPaths } from './silent-references.ts';
@@ -95,6 +96,7 @@ const pathFromClient: Check<Pod> = (pod, walk) => walk.client && followPaths([po
 
 const checkLivePod = firstOf(
   nodeDown,
+  shimSilent,
   allOf(checkReferences, checkPodClaims),
   checkPodVolumes,
   checkScheduling,
@@ -104,7 +106,7 @@ const checkLivePod = firstOf(
 
 export const checkPod: Check<Pod> = (pod, walk) => {
   const phase = pod.status?.phase;
-  if (pod.metadata.deletionTimestamp) return firstOf(nodeDown, stopping)(pod, walk);
+  if (pod.metadata.deletionTimestamp) return firstOf(nodeDown, shimSilent, stopping)(pod, walk);
   if (phase === 'Succeeded') return undefined;
   if (phase === 'Failed') return firstOf(endedByCluster, checkContainers, failed)(pod, walk);
   return allOf(checkPodSpace, checkLivePod, checkPodPolicies, pathFromClient)(pod, walk);
@@ -143,6 +145,7 @@ function likenessOf(pod: Pod, facts: Facts): string {
 export function followPods(pods: readonly Pod[], { facts, follow }: Walk): Cause[] {
   const risksOf = (pod: Pod): unknown[] => [
     troubledNodes(facts).has(pod.spec.nodeName) && pod.spec.nodeName,
+    facts.thorough && silentShimEvent(pod, facts)?.message,
     facts.thorough && [openWarnings(pod, facts).map(({ reason }) => reason), podInfoOf(pod).claims],
   ];
   const groups = groupBy(pods, (pod) => likenessOf(pod, facts) + spaceLikenessOf(pod) + risksOf(pod).join());

@@ -1,4 +1,5 @@
 import { diagnosisEventReason, diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
+import { shimEventReasons } from '../../../daemon/apimachinery/balsa/shim-events.ts';
 import { type AnyCondition, findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
@@ -38,9 +39,10 @@ const startFailures =
 function isOverForPod(pod: Pod, event: Event): boolean {
   const { reason = '', message = '' } = event;
   if (pod.status?.phase === 'Succeeded' || reason === 'FailedScheduling') return true;
-  // The checks of a pod read its conditions, which tell whether a diagnosis still holds.
+  // The checks of a pod tell whether a diagnosis still holds, and whether a shim is still silent.
   if (reason === diagnosisEventReason) return true;
   if (reason === 'OOMKilling') return pod.spec.containers.some(({ name }) => diagnosisOf(pod, 'LimitReached', name));
+  if (reason === shimEventReasons.unresponsive) return true;
   const isEarly = lastSeen(event) - Date.parse(pod.status?.startTime ?? '') < startUpMs;
   const isOfStart =
     reason === 'Unhealthy'
