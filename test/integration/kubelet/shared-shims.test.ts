@@ -7,6 +7,7 @@ import { findStrayShims } from '../../../daemon/kubelet/stray-shims.ts';
 import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { mountShare } from '../../harness/share.ts';
+import { journalWriter, processesOfContainer } from '../../harness/shims.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
@@ -24,6 +25,17 @@ if (inPrivateNetwork(t, import.meta.url))
       JSON.parse(await node.kubectl(['get', 'pod', '-n', ...pod.split('/'), '-o', 'json'])).status.containerStatuses[0];
     const remove = (pod) => node.kubectl(['delete', 'pod', '-n', ...pod.split('/')]);
     const answers = async (pod) => (await kubectl(pod, 'exec', '--', 'echo', 'here')) === 'here\n';
+    const journalOf = (pod, lines) =>
+      eventually(`${pod} has started`, async () => {
+        const journal = (await kubectl(pod, 'exec', '--', 'cat', '/data/journal')).trim().split('\n');
+        return journal.length >= lines && journal.join(' ');
+      });
+    const hasEvent = (pod, reason, shim) =>
+      eventually(`${pod} has the event ${reason}`, async () => {
+        const [namespace, name] = pod.split('/');
+        const selector = `--field-selector=involvedObject.name=${name},reason=${reason}`;
+        return (await node.kubectl(['get', 'events', '-n', namespace, selector])).includes(`(process ${shim})`);
+      });
 
     function create(pod, { container = {}, spec = {}, annotations = {} } = {}) {
       const [namespace, name] = pod.split('/');
@@ -36,12 +48,15 @@ if (inPrivateNetwork(t, import.meta.url))
 
     /** Returns the container's process and its shim, once it runs. */
     async function running(pod, restarts = 0) {
-      const id = await eventually(`${pod} runs`, async () => {
-        const { state, restartCount, containerID } = await statusOf(pod);
-        return state.running && restartCount === restarts && containerID.split('//')[1];
-      });
-      const pid = readFileSync(join(stateDir, 'state/io.containerd.runtime.v2.task/k8s.io', id, 'init.pid'), 'utf8');
-      return { pid: Number(pid), shim: Number(/^PPid:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) };
+      const id = await eventually(
+        `${pod} runs`,
+        async () => {
+          const { state, restartCount, containerID } = await statusOf(pod);
+          return state.running && restartCount === restarts && containerID;
+        },
+        120_000,
+      );
+      return processesOfContainer(node, id);
     }
 
     async function start(pod, options) {
@@ -54,7 +69,11 @@ if (inPrivateNetwork(t, import.meta.url))
     const annotations = { 'io.containerd.runc.v2.group': 'chosen' };
     const [neighbour, stranger] = await Promise.all([
       start('default/neighbour', { annotations }),
-      start('other/stranger', { annotations }),
+      start('other/stranger', {
+        annotations,
+        container: journalWriter,
+        spec: { volumes: [{ name: 'data', emptyDir: {} }], terminationGracePeriodSeconds: 30 },
+      }),
     ]);
     t.equal(neighbour.shim, first.shim);
     t.not(stranger.shim, first.shim, 'a pod cannot choose its group');
@@ -113,10 +132,13 @@ if (inPrivateNetwork(t, import.meta.url))
       try {
         await remove('default/late');
         t.ok(await answers('default/neighbour'));
+        t.not((await start('other/newcomer')).shim, stranger.shim);
       } finally {
         process.kill(stranger.shim, 'SIGKILL');
       }
       await running('other/stranger', 1);
+      t.equal(await journalOf('other/stranger', 3), 'start stop start', 'the old process has ended first');
+      await hasEvent('other/stranger', 'ShimDied', stranger.shim);
       t.strictSame(await running('default/neighbour'), neighbour);
     });
 
@@ -128,9 +150,28 @@ if (inPrivateNetwork(t, import.meta.url))
       t.not((await start('default/new')).shim, first.shim);
     });
 
+    const stuck = await running('other/stranger', 1);
+    await node.stop();
+    process.kill(stuck.shim, 'SIGSTOP');
+    await node.start(undefined, ['--shared-shims=false']);
+
     await t.test('--shared-shims=false gives each pod its own', async (t) => {
-      await node.stop();
-      await node.start(undefined, ['--shared-shims=false']);
       t.not((await start('other/one')).shim, (await start('other/two')).shim);
+    });
+
+    await t.test('a shim that got stuck while balsad was down is named, and its pods restart', async (t) => {
+      await hasEvent('other/stranger', 'ShimUnresponsive', stuck.shim);
+      const [why, summary] = await Promise.all([
+        node.balsactl('why', '-n', 'other', 'pod/stranger'),
+        node.kubectl(['get', `--raw=/api/v1/nodes/${node.name}/proxy/stats/summary`]),
+      ]);
+      t.match(why.stdout, /its containerd shim on node \S+ does not answer/);
+      const measured = JSON.parse(summary).pods.map(({ podRef }) => podRef.name);
+      t.ok(measured.includes('neighbour') && !measured.includes('stranger'), 'other pods have their metrics meanwhile');
+
+      await running('other/stranger', 2);
+      t.equal(await journalOf('other/stranger', 5), 'start stop start stop start');
+      await hasEvent('other/stranger', 'ShimStuck', stuck.shim);
+      t.strictSame(await running('default/neighbour'), neighbour);
     });
   });

@@ -2,11 +2,12 @@ import type { TestNode } from '../../harness/test-node.ts';
 import type { Random } from '../simulation/random.ts';
 import type { Activity, Turn } from './activities/activity.ts';
 import { apiObjects } from './activities/api-objects.ts';
+import { shimFaults } from './activities/shim-faults.ts';
 import { traffic } from './activities/traffic.ts';
 import { workloads } from './activities/workloads.ts';
 import type { Cluster } from './cluster.ts';
 
-export const activities: Record<string, Activity> = { ...workloads, ...traffic, ...apiObjects };
+export const activities: Record<string, Activity> = { ...workloads, ...traffic, ...apiObjects, ...shimFaults };
 
 /** Matches the names of all that rounds create. */
 export const roundName = /aged\d+/;
