@@ -32,19 +32,5 @@ export async function askMembers(
   return new Map(answers.flatMap((each) => (each?.store === undefined ? [] : [[each.store.memberId, each]])));
 }
 
-export type OfServer<T> = T & { readonly server: string };
-
-/** Returns the items that `pick` finds in the answer of each server, with that server's name. */
-export function ofEveryServer<T>(
-  reply: StatusResponse,
-  answers: ReadonlyMap<bigint, StatusResponse>,
-  pick: (answer: StatusResponse) => readonly T[],
-): OfServer<T>[] {
-  return [...new Set([reply, ...answers.values()])].flatMap((answer) => {
-    const server = reply.members.find(({ id }) => id === answer.store?.memberId)?.name || '-';
-    return pick(answer).map((item) => ({ server, ...item }));
-  });
-}
-
 export const roleOf = (member: StatusResponse['members'][number]): string =>
   member.isLeader ? 'leader' : member.isLearner ? 'learner' : 'follower';

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { asksForPatience } from '../../daemon/apimachinery/balsa/early-replacement.ts';
 import { parseDuration } from '../../daemon/apimachinery/duration.ts';
 import { findOption, flagOf } from '../../daemon/config/cluster-settings.ts';
+import { type OfServer, ofEveryServer } from '../../daemon/health/cluster-components.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type {
@@ -14,7 +15,7 @@ import type {
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { withSettings } from '../client/settings-client.ts';
-import { askMembers, type OfServer, ofEveryServer } from './member-status.ts';
+import { askMembers } from './member-status.ts';
 
 const pollMs = 1000;
 /** A server may miss a poll while it restarts its API server. */

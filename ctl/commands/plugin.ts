@@ -1,14 +1,16 @@
 import type { Command } from 'commander';
+import { ofEveryServer } from '../../daemon/health/cluster-components.ts';
+import { differingPlugins } from '../../daemon/health/rules/servers.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { withSettings } from '../client/settings-client.ts';
-import { askMembers, ofEveryServer } from '../cluster/member-status.ts';
+import { askMembers } from '../cluster/member-status.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
-import { differingPlugins, printDifferingPlugins } from './status.ts';
+import { printDifferingPlugins } from './status.ts';
 
 const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', 'memory', 'restarts', 'last error'];
 

@@ -1,12 +1,17 @@
 import type { Command } from 'commander';
-import { readinessWord } from '../../daemon/apimachinery/balsa/node-problems.ts';
+import {
+  type ClusterComponents,
+  clusterComponents,
+  type OfServer,
+  ofEveryServer,
+} from '../../daemon/health/cluster-components.ts';
+import { readinessWord } from '../../daemon/health/rules/node-conditions.ts';
+import { differingPlugins, lacksQuorum, noQuorumHint } from '../../daemon/health/rules/servers.ts';
 import type { FailingCheck, StatusResponse, StoreStatus } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
-import { type ClusterComponents, clusterComponents } from '../cluster/components.ts';
-import { type OfServer, ofEveryServer, roleOf } from '../cluster/member-status.ts';
-import { pluginDifferences } from '../cluster/plugin-differences.ts';
+import { roleOf } from '../cluster/member-status.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { missingVolumes, printMissingVolumes } from '../objects/missing-volumes.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
@@ -15,13 +20,9 @@ import { escapeControls } from '../output/terminal.ts';
 import { askCluster } from '../status/ask-cluster.ts';
 import { causesText, findCauses, noCauses } from '../status/causes.ts';
 import { failoverText, findFailover } from '../status/failover.ts';
-import { lacksQuorum, noQuorumHint, problemsOf } from '../status/problems.ts';
+import { findProblems, problemJson, problemsText } from '../status/problems.ts';
 import { openDecisions, printDecisions } from '../volumes/decisions.ts';
 import { findReplicatedVolumes, replicationText } from '../volumes/replication.ts';
-
-/** Compares the servers that answer. One of a release without plug-ins runs none. */
-export const differingPlugins = (reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): string[] =>
-  pluginDifferences(ofEveryServer(reply, answers, (answer) => [{ plugins: answer.plugins?.items ?? [] }]));
 
 export const printDifferingPlugins = (differences: readonly string[]): string =>
   differences.length === 0
@@ -148,7 +149,7 @@ function print(
         nodeWhy(node),
       ]),
     ),
-    `\nPods: ${reply.podsReady} of ${reply.podsTotal - reply.podsReplaced} ready${reply.podsReplaced > 0 ? `; ${reply.podsReplaced} more have ended and were replaced` : ''}\n`,
+    `\nPods: ${reply.podsReady} of ${reply.podsTotal - reply.podsReplaced - (reply.podsCompleted ?? 0)} ready${reply.podsReplaced > 0 ? `; ${reply.podsReplaced} more have ended and were replaced` : ''}\n`,
   );
   if (reply.unhealthyPods.length > 0)
     parts.push(
@@ -181,15 +182,13 @@ export function addStatus(program: Command): void {
         const replicatedVolumes = await findReplicatedVolumes(client, reply);
         const failover = await findFailover(program, client, reply);
         const causes = flags.causes ? await findCauses(client, reply) : noCauses;
-        const problems = problemsOf({
-          ...{ reply, answering: new Set(answers.keys()), failingChecks, components, pluginDifferences: differences },
-          ...{ missingVolumes: missing, decisions, replicatedVolumes, causes },
-        });
+        const problems = await findProblems(client, { now: serverTime(), reply, answers });
         process.stdout.write(
           flags.output
             ? serialize(flags, {
                 ...reply,
-                problems,
+                judgement: undefined,
+                problems: problems.map(problemJson),
                 causes: causes.causes,
                 notExplained: causes.notExplained,
                 failover,
@@ -208,13 +207,14 @@ export function addStatus(program: Command): void {
                 printMissingVolumes(missing) +
                 printDecisions(decisions) +
                 replicationText(replicatedVolumes, reply) +
-                causesText(causes),
+                causesText(causes) +
+                problemsText(problems),
         );
         if (lacksQuorum(reply))
           process.stderr.write(
             `Without a quorum, pods keep running, but none moves to another node.\nhint: ${noQuorumHint}\n`,
           );
-        process.exitCode = problems.every(({ isWarning }) => isWarning) ? exitCodes.ok : exitCodes.refused;
+        process.exitCode = problems.some(({ level }) => level === 'down') ? exitCodes.refused : exitCodes.ok;
       });
     });
 }

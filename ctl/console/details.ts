@@ -1,12 +1,12 @@
 // The parts of an object's page that other objects, or the nodes, hold.
 import { X509Certificate } from 'node:crypto';
 import type { UsageHistory } from '../../daemon/apimachinery/balsa/usage-history.ts';
-import { failureOf, isComplete } from '../../daemon/apimachinery/balsa/workload-health.ts';
 import { isControlledBy } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Event, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../daemon/apimachinery/types/networking-v1.ts';
+import { failureOf, isComplete } from '../../daemon/health/rules/workloads.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
 import { lastSeen } from '../objects/event-rows.ts';

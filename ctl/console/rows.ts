@@ -1,5 +1,4 @@
 import { summarizePod } from '../../daemon/api/table/pod-status.ts';
-import { nodeProblems, readinessWord } from '../../daemon/apimachinery/balsa/node-problems.ts';
 import { findCondition, isConditionTrue, isPodReady } from '../../daemon/apimachinery/conditions.ts';
 import { entriesOf, type GatewayRoute } from '../../daemon/apimachinery/gateway-api.ts';
 import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
@@ -14,6 +13,7 @@ import type {
   Service,
 } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../daemon/apimachinery/types/networking-v1.ts';
+import { nodeProblems, readinessWord } from '../../daemon/health/rules/node-conditions.ts';
 import { type Health, idOf, type Row } from './protocol.ts';
 
 type Facts = Omit<Row, 'id'>;

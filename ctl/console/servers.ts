@@ -1,9 +1,10 @@
 import { Metadata } from '@grpc/grpc-js';
+import { judgeCluster } from '../../daemon/health/judge.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { clusterComponents } from '../cluster/components.ts';
-import { askMembers, ofEveryServer, roleOf } from '../cluster/member-status.ts';
+import { serverTime } from '../client/server-clock.ts';
+import { askMembers, roleOf } from '../cluster/member-status.ts';
 import { formatBytes } from '../output/columns.ts';
 import { failureText, isForbidden } from './failure.ts';
 import type { Servers } from './protocol.ts';
@@ -23,20 +24,16 @@ function serversOf(reply: StatusResponse, answers: ReadonlyMap<bigint, StatusRes
         detail: isUp ? (member.clientUrls[0] ?? '').replace(/^\w+:\/\//, '') : 'does not answer',
       };
     });
-  const components = clusterComponents(reply, answers).failing;
-  const checks = ofEveryServer(reply, answers, (answer) => answer.failingChecks);
+  const { problems } = judgeCluster({ now: serverTime(), reply, answers }, undefined);
   const size = store?.diskSize ? ` · ${formatBytes(Number(store.diskSize))} on disk` : '';
   return {
     version,
     store:
       store && `${store.isExternal ? 'External etcd' : `Term ${store.raftTerm}`} · revision ${store.revision}${size}`,
     members,
-    faults: [
-      ...members.filter(({ health }) => health === 'failing').map(({ name }) => `${name} does not answer`),
-      ...(store?.errors ?? []).map((error) => `Store: ${error}`),
-      ...checks.map(({ server, name, reason }) => `${server}: the API's check ${name} fails: ${reason}`),
-      ...components.map(({ server, name, state, message }) => `${server}: ${name} is ${state}: ${message}`),
-    ],
+    faults: problems
+      .filter(({ level }) => level === 'down')
+      .map(({ summary, cause, quoted }) => `${summary}: ${quoted?.log ?? quoted?.text ?? cause}`),
   };
 }
 

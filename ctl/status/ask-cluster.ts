@@ -1,6 +1,8 @@
 // A Node looks well for some seconds after its machine has died, so `balsactl status` asks the nodes themselves.
+
 import { finished } from 'node:stream/promises';
 import { nodeLossCondition } from '../../daemon/apimachinery/balsa/node-loss.ts';
+import { noAnswer } from '../../daemon/health/rules/nodes.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
@@ -53,11 +55,10 @@ export async function askCluster(
     return !answers.has(member.id) && kubelets.has(name) && kubelets.get(name) !== 'healthy';
   }
 
-  const message = 'it does not answer';
   for (const node of reply.nodes.filter(({ name }) => isSilent(name))) {
     reply.podsReady -= node.podsReady ?? 0;
-    node.problems.unshift({ type: nodeLossCondition, isFault: true, message });
-    Object.assign(node, { ready: false, reason: message, podsReady: 0, componentReport: undefined });
+    node.problems.unshift({ type: nodeLossCondition, isFault: true, message: noAnswer });
+    Object.assign(node, { ready: false, reason: noAnswer, podsReady: 0, componentReport: undefined });
   }
   return { reply, answers };
 }

@@ -1,6 +1,8 @@
 // Runs the diagnosis of `balsactl why` on the pods and workloads that the server reports as unhealthy, for `balsactl status`.
+
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { subjectText } from '../../daemon/health/problem.ts';
 import { endsWithin } from '../../daemon/lib/bounded-wait.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { isNotFound, messageOf } from '../client/errors.ts';
@@ -22,17 +24,12 @@ type Cause = Explanation['causes'][number];
 export interface Causes {
   /** The first cause of each object, without repetitions. */
   readonly causes: readonly Cause[];
-  /** The same causes, by `<namespace>/<kind>/<name>` of the workload. */
-  readonly byWorkload: ReadonlyMap<string, Cause>;
   readonly notExplained: readonly (Name & { readonly reason: string })[];
 }
 
-export const noCauses: Causes = { causes: [], byWorkload: new Map(), notExplained: [] };
+export const noCauses: Causes = { causes: [], notExplained: [] };
 
-const nameText = ({ kind, namespace, name }: Name): string =>
-  `${kind.toLowerCase()}/${name}${namespace ? ` in ${namespace}` : ''}`;
-
-const headline = ({ objects, summary }: Cause): string => `${nameText(objects[0]!)}: ${summary}`;
+const headline = ({ objects, summary }: Cause): string => `${subjectText(objects[0]!)}: ${summary}`;
 
 /**
  * Diagnoses the objects one at a time, and changes nothing in the cluster. A diagnosis that is still running at the
@@ -44,19 +41,14 @@ export async function findCauses(
   timeoutMs = defaultTimeoutMs,
 ): Promise<Causes> {
   const objects = [
-    ...unhealthyWorkloads.map((workload) => ({
-      ...workload,
-      reason: '',
-      workload: `${workload.kind}/${workload.name}`,
-    })),
+    ...unhealthyWorkloads.map((workload) => ({ ...workload, reason: '' })),
     ...unhealthyPods.map((pod) => ({ ...pod, kind: 'Pod' })),
   ];
   if (objects.length === 0) return noCauses;
   const { why } = await import('../why/index.ts');
   const causes = new Map<string, Cause>();
-  const byWorkload = new Map<string, Cause>();
   const asked = new Set<string>();
-  const explain = async ({ kind, namespace, name, reason, workload }: (typeof objects)[number]): Promise<void> => {
+  const explain = async ({ kind, namespace, name, reason }: (typeof objects)[number]): Promise<void> => {
     const reference = { resource: kind.toLowerCase().replace(/s?$/, (end) => (end ? 'ses' : 's')), namespace, name };
     const object = await get<KubernetesObject>(client, reference);
     // Of a controller's pods that fail for the same reason, only the first is diagnosed.
@@ -64,9 +56,7 @@ export async function findCauses(
     if (asked.has(group)) return;
     asked.add(group);
     const [cause] = (await why(client, reference, { passive: true })).causes;
-    if (cause === undefined) return;
-    causes.set(headline(cause), cause);
-    if (!byWorkload.has(`${namespace}/${workload}`)) byWorkload.set(`${namespace}/${workload}`, cause);
+    if (cause !== undefined) causes.set(headline(cause), cause);
   };
 
   const notExplained: Causes['notExplained'][number][] = [];
@@ -82,7 +72,7 @@ export async function findCauses(
       if (!isNotFound(error)) notExplained.push({ kind, namespace, name, reason: messageOf(error) });
     }
   }
-  return { causes: [...causes.values()], byWorkload, notExplained };
+  return { causes: [...causes.values()], notExplained };
 }
 
 export function causesText({ causes, notExplained: [first, ...others] }: Causes): string {
@@ -94,7 +84,7 @@ export function causesText({ causes, notExplained: [first, ...others] }: Causes)
   ]);
   if (first !== undefined) {
     const more = others.length > 0 ? ` and ${others.length} more` : '';
-    lines.push('', escapeControls(`Not explained: ${nameText(first)}${more} (${first.reason}). Ask balsactl why.`));
+    lines.push('', escapeControls(`Not explained: ${subjectText(first)}${more} (${first.reason}). Ask balsactl why.`));
   }
   return lines.map((line) => `${line}\n`).join('');
 }

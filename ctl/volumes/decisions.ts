@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { awaitedDirectoryOf, operationOf } from '../../daemon/local-path/rules/operation.ts';
+import { divergedAdvice, divergedCause, importAdviceFor } from '../../daemon/health/rules/volumes.ts';
 import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
@@ -19,19 +19,10 @@ export interface Decision {
 function messageFor({ volume, node, path, status, isNodeGone }: VolumeRow): string | undefined {
   if (status === 'Leftover')
     return `an interrupted move or restore has left files in ${path} on node ${node}. Delete that directory unless you need them`;
-  if (status === 'Diverged')
-    return `node ${node} has a copy that may be newer, from a move or restore that the cluster does not remember. Use it: balsactl volume accept ${volume} --node ${node}. Or delete it: balsactl volume remove ${volume} --node ${node}`;
+  if (status === 'Diverged') return `${divergedCause(node)}. ${divergedAdvice(volume, node)}`;
   return isNodeGone && ['Bound', 'Missing'].includes(status)
     ? `its node ${node} is not in the cluster. Restore its backup: balsactl volume restore --from-node ${node} --to <node>`
     : undefined;
-}
-
-function importAdviceFor(volume: PersistentVolume): string | undefined {
-  const from = awaitedDirectoryOf(operationOf(volume));
-  return (
-    from &&
-    `it waits for the files in ${from.path} on the old node ${from.node}. Run there as root: balsactl migrate volumes. Or start it empty: balsactl volume accept ${volume.metadata.name}`
-  );
 }
 
 export const decisionsOf = (rows: readonly VolumeRow[], volumes: readonly PersistentVolume[]): Decision[] =>

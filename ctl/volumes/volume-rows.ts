@@ -1,8 +1,8 @@
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { statusOfOrphan } from '../../daemon/health/rules/volumes.ts';
 import { nodeMatchesVolume } from '../../daemon/local-path/rules/node-match.ts';
 import { leftoversAnnotation, operationOf } from '../../daemon/local-path/rules/operation.ts';
 import {
-  generationOf,
   isMissing,
   localPathOf,
   type Orphan,
@@ -41,15 +41,6 @@ const leftoversOf = ({ metadata }: Node): Orphan[] =>
   [...(metadata.annotations?.[leftoversAnnotation] ?? '').matchAll(/"([^"]*\/(pvc-[a-z0-9-]+)\.[a-z0-9-]+)"/g)].map(
     ([, path = '', volume = '']) => ({ volume, node: metadata.name ?? '', path }),
   );
-
-/** Returns the status of a directory that no PersistentVolume points to. */
-function statusOfOrphan({ node, path, generation }: Orphan, volume: PersistentVolume | undefined): string {
-  const local = volume && localPathOf(volume);
-  if (volume === undefined || local === undefined) return 'Orphaned';
-  if (generation === undefined || local.node === node) return local.path === path ? 'Split' : 'Orphaned';
-  const isIncoming = operationOf(volume)?.target.node === node;
-  return isIncoming ? 'Incoming' : generation < generationOf(volume) ? 'Superseded' : 'Diverged';
-}
 
 /** The directory has held the volume, which is now on another node. */
 export const isSecondCopy = ({ status }: VolumeRow): boolean => ['Superseded', 'Diverged'].includes(status);

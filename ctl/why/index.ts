@@ -1,6 +1,6 @@
-import { unhealthyUids } from '../../daemon/apimachinery/balsa/workload-health.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { unhealthyUids } from '../../daemon/health/rules/workloads.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import type { ObjectReference } from '../objects/objects.ts';

@@ -6,8 +6,8 @@ import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachin
 import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
 import type { BackoffLimits } from '../lib/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
+import { failureOf } from '../lib/components/component.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
-import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { workFor } from '../lib/thread-turns.ts';
 import { inTimeSlicesIfLong } from '../lib/time-slices.ts';
@@ -174,7 +174,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     else this.#logger.warn(fields, 'list or watch failed; will retry');
     // A resource that is not served has no objects, and the check storage-readable reports those that cannot be read.
     if (step === 'list' && !isApiError(error, 'NotFound') && !isUnreadableError(error))
-      this.#listFailure.failed(`cannot list ${fields.resource}: ${errorMessage(error)}`);
+      this.#listFailure.failed(failureOf(`cannot list ${fields.resource}`, error));
     if (isUnreadableError(error) && this.#syncsWithoutUnreadable) this.#markSynced();
     return { relist: false };
   }

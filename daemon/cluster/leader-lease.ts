@@ -6,8 +6,8 @@ import { leases } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { sleepUnlessAborted } from '../lib/bounded-wait.ts';
+import { failureOf } from '../lib/components/component.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
-import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
 /** The Leases that people and dashboards look at to see who leads, and whom the event of a change comes from. */
@@ -68,7 +68,7 @@ export function showLeader(
         waitMs = renewMs - (Date.now() % renewMs);
       } catch (error) {
         logger.warn({ err: error }, 'cannot update the leader Leases');
-        failure.failed(`cannot update the leader Leases: ${errorMessage(error)}`);
+        failure.failed(failureOf('cannot update the leader Leases', error));
       }
       await sleepUnlessAborted(waitMs, stopping.signal, { ref: false });
     }

@@ -184,7 +184,17 @@ export class Router {
   /** A Gateway's port or an IngressClass that cannot be served. The other routes work. */
   configurationProblems(): ComponentStatus[] {
     const message = this.#misconfigured;
-    return message === undefined ? [] : [{ name: 'configuration', state: 'unhealthy', restarts: 0, message }];
+    return message === undefined
+      ? []
+      : [
+          {
+            name: 'configuration',
+            state: 'unhealthy',
+            restarts: 0,
+            message,
+            cause: 'the port of a Gateway, or an IngressClass, cannot be served',
+          },
+        ];
   }
 
   /** Leaves HAProxy running. */

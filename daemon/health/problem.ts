@@ -55,10 +55,19 @@ export interface Problem {
 export interface Observation {
   readonly problems: readonly Problem[];
   /** Whether an earlier problem may still exist although it is not listed: its source was unreadable, or a bound cut it. */
-  mayHide(problem: Pick<Problem, 'rule' | 'namespace' | 'node'>): boolean;
+  mayHide(problem: Pick<Problem, 'id' | 'rule' | 'namespace' | 'node'>): boolean;
 }
 
 export const lostNodeKind = 'NodeLost';
+
+/** Whether a text that the API does not validate, such as the name in an owner reference, has the form of an object's name. */
+export const isName = (text: string): boolean => /^[a-z0-9][a-z0-9.-]{0,252}$/.test(text);
+
+/** Returns a reason or a kind, unless it is more than one word. */
+export const oneWord = (text: string | undefined): string | undefined =>
+  /^[A-Za-z][A-Za-z0-9]{0,62}$/.exec(text ?? '')?.[0];
+
+export const timeOf = (time: string | null | undefined): number => Date.parse(time ?? '') || 0;
 
 export const commandText = (words: readonly string[]): string => words.map(shellWord).join(' ');
 

@@ -6,8 +6,8 @@ import type { Problem } from './problem.ts';
 /** A kind of objects, or those of them that match `fieldSelector`. */
 export type Source<T extends KubernetesObject = KubernetesObject> = Resource<T> & {
   readonly fieldSelector?: string;
-  /** Returns the part of an object that rules need. The rest is not held in memory. */
-  readonly keep?: (object: KubernetesObject) => KubernetesObject;
+  /** Returns the part of an object that the rules need, so that a long list does not fill the heap. */
+  keep?(object: T): T;
 };
 
 export interface ObjectFacts {
@@ -15,7 +15,12 @@ export interface ObjectFacts {
   /** Takes one of the rule's own sources. */
   list<T extends KubernetesObject>(source: Source<T>): readonly T[];
   get<T extends KubernetesObject>(source: Source<T>, namespace: string | undefined, name: string): T | undefined;
+  /** False for a source in `mayRead` that could not be read, and so looks empty. */
+  isKnown(source: Source): boolean;
 }
+
+/** The type of a method, so that the rules for different kinds fit into one table. */
+type Judge<T> = { judge(object: T): readonly Problem[] }['judge'];
 
 /**
  * Judges objects one at a time, so that an object on which it throws hides no other. It does not run while one of its
@@ -25,8 +30,10 @@ export interface ObjectRule<T extends KubernetesObject = KubernetesObject> {
   readonly name: string;
   readonly judges: Source<T>;
   readonly reads?: readonly Source[];
+  /** Sources without which it still runs. */
+  readonly mayRead?: readonly Source[];
   /** Builds what the rule needs once for each pass, such as an index, and returns the judge of one object. */
-  prepare(facts: ObjectFacts): (object: T) => readonly Problem[];
+  prepare(facts: ObjectFacts): Judge<T>;
 }
 
 export interface ServerFacts {

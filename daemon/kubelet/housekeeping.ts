@@ -3,8 +3,8 @@ import { findFileSystems } from '../host/file-systems.ts';
 import { namesIn, removeTree } from '../host/files.ts';
 import { podDirectory } from '../host/pod-directory.ts';
 import { within } from '../lib/bounded-wait.ts';
+import { failureOf } from '../lib/components/component.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
-import { errorMessage } from '../lib/errors.ts';
 import { every, type Periodic } from '../lib/periodic.ts';
 import { LocalPathVolumes } from '../local-path/node/disk/reclaim.ts';
 import { podsUsingDirectory } from '../local-path/node/disk/users.ts';
@@ -168,7 +168,7 @@ export class Housekeeping {
     const failure = new LastingFailure(logger, 60_000);
     const failed = (err: unknown): void => {
       logger.warn({ err, chore: chore.name }, 'housekeeping failed');
-      failure.failed(`housekeeping of ${chore.name} keeps failing: ${errorMessage(err)}`);
+      failure.failed(failureOf(`housekeeping of ${chore.name} keeps failing`, err));
     };
     const run = (): Promise<void> => chore.run().then(() => failure.clear(), failed);
     this.#timers.push(

@@ -7,3 +7,11 @@ export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K,
   }
   return groups;
 }
+
+/** Orders a list so that its groups take turns. A limit on the result then lets no group crowd out another. */
+export function inTurns<T>(items: Iterable<T>, keyOf: (item: T) => unknown): T[] {
+  const ranked = [...groupBy([...items], keyOf).values()].flatMap((group) =>
+    group.map((item, turn) => ({ item, turn })),
+  );
+  return ranked.sort((a, b) => a.turn - b.turn).map(({ item }) => item);
+}

@@ -1,4 +1,5 @@
 import { backoffMs } from './backoff.ts';
+import { failureOf } from './components/component.ts';
 import { addHealthCheck, LastingFailure } from './components/health-checks.ts';
 import { errorMessage } from './errors.ts';
 import type { Logger } from './logger.ts';
@@ -95,7 +96,7 @@ export class SyncLoop {
     } catch (error) {
       this.#failures++;
       this.#problem = `${failure}: ${errorMessage(error)}`;
-      this.#lasting.failed(this.#problem);
+      this.#lasting.failed(failureOf(failure, error));
       this.#options.logger.error({ err: error, failures: this.#failures }, failure);
     }
     removeCheck();

@@ -3,6 +3,7 @@ import { usesOwnContainerd } from '../config/runtime-options.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
 import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { startMarkerProcess } from '../kubelet/marker-process.ts';
+import { warningOf } from '../lib/components/component.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
 import { changeRuntime } from './change-runtime.ts';
@@ -28,7 +29,7 @@ export const hostComponents = {
     reads: ['storeSyncs'],
     start: (_, { config, logger, state }) => watchDisks(config.dataDir, logger, () => state.storeSyncs),
     advisoryHealth: (disks) => disks.problem(),
-    warning: (disks) => disks.warning(),
+    warning: (disks) => warningOf('SlowDisk', disks.warning()),
   }),
   'data-files': on('any', {
     start: (_, { config, logger }) => watchUnreadableFiles(config.dataDir, logger),

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { apiComponents } from '../api/server/components.ts';
 import { componentsAnnotation } from '../apimachinery/balsa/component-report.ts';
-import { nodeProblems } from '../apimachinery/balsa/node-problems.ts';
+import { nodeProblems } from '../health/rules/node-conditions.ts';
 import { kubeletComponents } from '../kubelet/components/table.ts';
 import { ComponentReporter } from '../kubelet/node/component-reporter.ts';
 import { nodeConditions } from '../kubelet/node/node-status.ts';
@@ -20,7 +20,7 @@ const seenThrough = {
   'nothing runs after its start': `network-guard runtime-change kubelet-link disabled-parts secrets-encryption quorum online
     applied-settings settings-served plugin-clients cluster-defaults network-encryption leader leader-requests disabled-objects
     control-access checkpoint-off access addresses agent-online disabled-network network-record haproxy-off node
-    restart-heartbeat restart-heartbeat-off`,
+    restart-heartbeat restart-heartbeat-off health`,
   'its loops, informers or retries': `server-list certificate-changes leader-leases scheduler informers server-labels
     volume-operations node-loss leader-suspicions controllers foreign-mirror-pods unserved-ingresses load-balancer dns-config dns-metrics
     dns-service node-load-balancer agent-certificates agent-server-list api-relay reachability announcer ingress gateway`,

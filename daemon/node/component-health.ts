@@ -16,9 +16,18 @@ export const withLeaderMark = (status: ComponentStatus): ComponentStatus =>
   placeOf(status.name) === 'leader' ? { ...status, isOfLeader: true } : status;
 
 /** A server's messages and parts may name any object or file of the cluster, and many may read Nodes. */
-function published({ name, state, restarts, message }: ComponentStatus): ComponentStatus[] {
+function published({ name, state, restarts, message, kind, cause }: ComponentStatus): ComponentStatus[] {
   if (placeOf(name) !== 'server' && placeOf(name) !== 'leader')
-    return [{ name, state, restarts, message: message.slice(0, maxMessageLength) }];
+    return [
+      {
+        name,
+        state,
+        restarts,
+        message: message.slice(0, maxMessageLength),
+        ...(kind && { kind }),
+        ...(cause && { cause: cause.slice(0, maxMessageLength) }),
+      },
+    ];
   return state === 'running' ? [] : [{ name: rowOf(name), state, restarts: 0, message: 'see balsactl status' }];
 }
 

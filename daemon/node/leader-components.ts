@@ -38,7 +38,11 @@ export const leaderComponents = {
     needs: ['plugins', 'leader'],
     start: fromServer(({ leader }) => leader.startLeaderScheduler),
   }),
-  informers: on('leader', { needs: ['leader'], start: fromServer(({ leader }) => leader.createControllerInformers) }),
+  informers: on('leader', {
+    needs: ['leader'],
+    writes: ['leaderObjects'],
+    start: fromServer(({ leader }) => leader.createControllerInformers),
+  }),
   'server-labels': on('leader', {
     needs: ['store', 'leader', 'informers'],
     start: fromServer(({ leader }) => leader.startServerLabels),

@@ -22,6 +22,7 @@ import { keepDnsService } from '../dns/dns-service.ts';
 import { publishMetricsTargets } from '../dns/metrics-targets.ts';
 import { startGatewayStatus } from '../gateway/gateway-status.ts';
 import type { RouteStatusWriter } from '../haproxy/serving-nodes.ts';
+import { fromInformers } from '../health/monitor.ts';
 import { HelmController } from '../helm/helm-controller.ts';
 import { helmOnHost } from '../helm/helm-process.ts';
 import { startIngressStatus } from '../ingress/ingress-status.ts';
@@ -139,9 +140,15 @@ export function startLeaderScheduler(
 /** Shared by the controllers. A start that waits for them, as for an unreadable object, is given up when they stop. */
 export function createControllerInformers(
   { leader }: NodeNeeds<'leader'>,
-  { logger, signal }: NodeContext,
+  { state, logger, signal, onStop }: NodeContext<never, 'leaderObjects'>,
 ): SharedInformers {
-  return createSharedInformers(leader.clientFor(systemUser('kube-controller-manager')), logger, { signal });
+  const client = leader.clientFor(systemUser('kube-controller-manager'));
+  const informers = createSharedInformers(client, logger, { signal });
+  state.leaderObjects = fromInformers(informers, client);
+  onStop(() => {
+    state.leaderObjects = undefined;
+  });
+  return informers;
 }
 
 /** Runs a component that leaves the start of the shared informers to the controllers, which may be disabled. */

@@ -14,6 +14,7 @@ import type { Startup } from '../cluster/startup.ts';
 import type { Config } from '../config/config.ts';
 import type { Controllers } from '../controllers/controllers.ts';
 import type { Router } from '../haproxy/router.ts';
+import type { Observe } from '../health/monitor.ts';
 import type { Containerd } from '../kubelet/containerd.ts';
 import type { CriDockerd } from '../kubelet/docker/cri-dockerd.ts';
 import type { Kubelet } from '../kubelet/kubelet.ts';
@@ -74,6 +75,7 @@ export interface NodeParts {
   'import-hold': ImportHold;
   leader: Leader;
   informers: SharedInformers;
+  health: Observe;
   controllers: Controllers;
   'plugin-controllers': Stoppable | undefined;
   'agent-certificates': access.AgentPki;

@@ -2,6 +2,7 @@ import type { ApiServer } from '../api/api-server.ts';
 import type { ServingApi } from '../api/filters/call-filters.ts';
 import type { NodeRemoval } from '../cluster/control/node-removal.ts';
 import type { ServerSettings } from '../cluster/settings/server-settings.ts';
+import type { ListSource } from '../health/judge.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
 import type { AcceptConnection } from '../transport/shared-port/port-router.ts';
 import type { StoreSyncs } from './disks.ts';
@@ -42,6 +43,8 @@ export class NodeState {
   sharedPlugins: SharedPlugins | undefined;
   plugins: PluginHost | undefined;
   leaderWatchdog: LeaderWatchdog | undefined;
+  /** The leader's informers, for the health rules. Undefined while they do not run. */
+  leaderObjects: ListSource | undefined;
 }
 
 export type StateField = keyof NodeState;

@@ -14,12 +14,12 @@ import { changeMembership } from '../cluster/join/membership-file.ts';
 import { followServers } from '../cluster/join/server-list.ts';
 import { applyK3sObjects } from '../cluster/k3s-objects.ts';
 import { applyNewClusterDefaults } from '../cluster/new-cluster.ts';
-import { measureNodeProblems } from '../cluster/node-problem-metrics.ts';
 import type { LivePki } from '../cluster/pki/live-pki.ts';
 import { writeSecretFile } from '../cluster/pki/pki.ts';
 import { RotationSecretFollower } from '../cluster/pki/rotation-secret.ts';
 import type { Config } from '../config/config.ts';
 import { nodeExternalIpsOf } from '../config/node-options.ts';
+import { measureNodeProblems, measureProblems } from '../health/metrics.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { hostOf, httpsUrl } from '../lib/host-port.ts';
 import { canonicalIp } from '../lib/ip.ts';
@@ -184,8 +184,13 @@ export async function startApiAddress(
   });
 }
 
-export const startNodeMetrics = ({ api }: NodeNeeds<'api'>, { logger }: NodeContext): Stoppable =>
-  measureNodeProblems(api.clientFor(administrator), logger);
+export function startNodeMetrics(
+  { api, health }: NodeNeeds<'api' | 'health'>,
+  { state, logger, onStop }: NodeContext<'isLeader'>,
+): Stoppable {
+  onStop(measureProblems(health, () => state.isLeader).stop);
+  return measureNodeProblems(api.clientFor(administrator), logger);
+}
 
 /** Follows the cluster's list of API servers, and keeps `admin.kubeconfig` true to it. */
 export function followServerList(

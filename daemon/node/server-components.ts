@@ -109,7 +109,16 @@ export const serverComponents = {
     start: fromServer(({ api }) => api.startApiAddress),
     health: (holder: ApiAddressHolder) => holder.problem(),
   }),
-  'node-metrics': on('server', { needs: ['api'], start: fromServer(({ api }) => api.startNodeMetrics) }),
+  health: on('server', {
+    needs: ['certificates', 'store'],
+    reads: ['serverSettings', 'plugins', 'servingApi', 'leaderObjects'],
+    start: fromServer(({ control }) => control.startHealthMonitor),
+  }),
+  'node-metrics': on('server', {
+    needs: ['api', 'health'],
+    reads: ['isLeader'],
+    start: fromServer(({ api }) => api.startNodeMetrics),
+  }),
   'server-list': on('server', { needs: ['certificates', 'api'], start: fromServer(({ api }) => api.followServerList) }),
   'certificate-changes': on('server', {
     needs: ['certificates', 'store', 'api'],
@@ -166,12 +175,12 @@ export const controlComponents = {
   }),
   notifications: on('server', {
     when: (config) => config.notifyUrl !== '' || config.heartbeatUrl !== '',
-    needs: ['store', 'settings', 'applied-settings'],
+    needs: ['store', 'settings', 'applied-settings', 'health'],
     reads: ['isLeader'],
-    async start({ store: { running }, settings }, { config, state, logger }) {
+    async start({ store: { running }, settings, health: observe }, { config, state, logger }) {
       const { Notifier } = await import('../health/notifications/notifier.ts');
       const clusterName = (): string => settings?.clusterNameIn(config) ?? config.nodeName;
-      return new Notifier({ config, running, clusterName, isLeader: () => state.isLeader, logger });
+      return new Notifier({ config, running, clusterName, observe, isLeader: () => state.isLeader, logger });
     },
     health: (notifier: Notifier) => notifier.problem(),
   }),

@@ -1,19 +1,21 @@
 import { join } from 'node:path';
 import { authenticated } from '../api/authentication/authenticator.ts';
-import { ApiCallFilters } from '../api/filters/call-filters.ts';
+import { ApiCallFilters, type ServingApi } from '../api/filters/call-filters.ts';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { RunningSchedule } from '../cluster/backup/snapshot-schedule.ts';
 import { startSnapshotSchedule } from '../cluster/backup/snapshot-schedule.ts';
-import { isExternal, requireEmbedded } from '../cluster/cluster-store.ts';
+import { type ClusterStore, isExternal, requireEmbedded } from '../cluster/cluster-store.ts';
 import type { ControlServerOptions } from '../cluster/control/control-server.ts';
 import { openControlEarly } from '../cluster/control/early-control.ts';
-import { inProcessCaller, type RestEndpoint } from '../cluster/control/rest-caller.ts';
+import { inProcessCaller, type RestCaller, type RestEndpoint } from '../cluster/control/rest-caller.ts';
 import { storeJoinSecrets } from '../cluster/join/join-secrets.ts';
 import { startJoinServer } from '../cluster/join/join-server.ts';
 import { ManifestDirectory } from '../cluster/manifests/manifest-directory.ts';
 import { claimManifest } from '../cluster/manifests/manifest-versions.ts';
 import type { LivePki } from '../cluster/pki/live-pki.ts';
 import type { Config } from '../config/config.ts';
+import { type Observe, observe } from '../health/monitor.ts';
+import { type Server, serverStatus } from '../health/server-status.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { hostOf, isWildcard } from '../lib/host-port.ts';
 import { isIpv6 } from '../lib/ip.ts';
@@ -46,6 +48,35 @@ export function startSnapshots(
   return startSnapshotSchedule({ client: () => state.removal?.client, store: embedded, config, logger });
 }
 
+const serverOf = (
+  store: ClusterStore,
+  { config, node, state }: Pick<NodeContext<'serverSettings' | 'plugins'>, 'config' | 'node' | 'state'>,
+): Server => ({
+  store,
+  version,
+  // A server that waits for a file of the settings says so before that row runs.
+  components: () => [...node.components(), ...(state.serverSettings?.problems() ?? [])],
+  plugins: () => ({ directory: config.pluginDir, items: state.plugins?.status() ?? [] }),
+});
+
+function administratorCaller(name: string, state: { readonly servingApi: ServingApi | undefined }): RestCaller {
+  const user = authenticated({ ...administrator, name });
+  return inProcessCaller(user, () => {
+    if (state.servingApi === undefined) throw apiError('ServiceUnavailable', 'the API server is restarting');
+    return state.servingApi.connect({ user });
+  });
+}
+
+export function startHealthMonitor(
+  { store, certificates: { pki } }: NodeNeeds<'store' | 'certificates'>,
+  { config, node, state }: NodeContext<'serverSettings' | 'plugins' | 'servingApi' | 'leaderObjects'>,
+): Observe {
+  const server = serverOf(store.running, { config, node, state });
+  const caller = administratorCaller('system:balsa-health', state);
+  const peers = { port: config.controlPort, apiPort: config.apiPort, tls: ownApi(config, pki).tls };
+  return () => observe({ server, caller, peers, objects: state.leaderObjects });
+}
+
 export function startEarlyControl(
   needs: NodeNeeds<'certificates' | 'secrets-encryption' | 'store' | 'snapshots'>,
   {
@@ -68,6 +99,7 @@ export function startEarlyControl(
     logger: log('control'),
   });
   onStop(() => filters.stop());
+  const server = serverOf(needs.store.running, { config, node, state });
   const control = openControlEarly({
     config,
     snapshots: needs.snapshots,
@@ -83,8 +115,7 @@ export function startEarlyControl(
     rotation: needs.certificates.rotation,
     filters,
     removal: () => state.removal,
-    // A server that waits for a file of the settings says so before that row runs.
-    components: () => [...node.components(), ...(state.serverSettings?.problems() ?? [])],
+    components: server.components,
     settings: () => state.serverSettings,
     sharedPlugins: () => state.sharedPlugins,
     kubeletDialer: (name, address) => state.kubeletDialer?.(name, address),
@@ -101,7 +132,10 @@ export function startEarlyControl(
       const cluster = clusterOf(needs.store.running.clusterId, settings.clusterNameIn(stored));
       return { answers: await testReceivers(stored, cluster, new AbortController().signal) };
     },
-    plugins: () => state.plugins?.status() ?? [],
+    async status(caller, request) {
+      const { reply, judgement } = await serverStatus(server, caller, request);
+      return { ...reply, judgement: JSON.stringify(judgement) };
+    },
     secretsKeys: needs['secrets-encryption'],
     joinAddress: `${config.nodeIp}:${config.joinPort}`,
     externalJoinAddress: externalIp && `${externalIp}:${config.joinPort}`,
@@ -167,16 +201,11 @@ export function startManifests(
   { store }: NodeNeeds<'store' | 'api'>,
   { config, state, logger }: NodeContext<'servingApi'>,
 ): ManifestDirectory {
-  const user = authenticated({ ...administrator, name: 'system:balsa-manifests' });
-  const api = inProcessCaller(user, () => {
-    if (state.servingApi === undefined) throw apiError('ServiceUnavailable', 'the API server is restarting');
-    return state.servingApi.connect({ user });
-  });
   return new ManifestDirectory({
     directory: config.manifestsDir || join(config.dataDir, 'manifests'),
     claim: (manifest, isRewritten) => claimManifest(store.running.store, config.nodeName, manifest, isRewritten),
     create: !config.manifestsDir,
-    api,
+    api: administratorCaller('system:balsa-manifests', state),
     logger,
   });
 }

@@ -66,7 +66,16 @@ const daemonLayers: Layers = {
 
 const inDaemon = (...names: string[]): string[] => names.map((name) => `daemon/${name}`);
 /** The folders that any client of a cluster may use. */
-const clientSide = inDaemon('local-path/rules', 'client', 'restic', 'config', 'transport', 'apimachinery', 'lib');
+const clientSide = inDaemon(
+  'health',
+  'local-path/rules',
+  'client',
+  'restic',
+  'config',
+  'transport',
+  'apimachinery',
+  'lib',
+);
 const belowFeatures = [
   'losses',
   'objects',

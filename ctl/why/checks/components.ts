@@ -15,6 +15,7 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { Node, Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../../daemon/apimachinery/types/networking-v1.ts';
 import { ingressclasses, leases } from '../../../daemon/apimachinery/types/resources.ts';
+import { effects } from '../../../daemon/health/rules/components.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { Component } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type Cause, type CauseId, type Finding, isFault, isNote, warning } from '../explanation.ts';
@@ -23,18 +24,6 @@ import { since } from '../words.ts';
 import { gatewayClasses } from './gateway.ts';
 import { troubledNodes } from './pod-node.ts';
 import { usesClusterDns } from './service-client.ts';
-
-/** The effect of each component's failure on users. */
-const effects: Readonly<Record<string, string>> = {
-  dns: 'pods there may not resolve names',
-  proxy: 'connections to Services from there, and to its node ports, may fail',
-  network: 'pods there may be cut off',
-  'network-policy': 'NetworkPolicies may not be enforced there, and pods may not start',
-  haproxy: 'requests to Ingresses and Gateways there may fail',
-  announcer: 'load balancer addresses may not answer',
-  scheduler: 'no pod gets a node',
-  controllers: 'no pods are created or replaced',
-};
 
 function findingOf(node: string, { name, state, message }: Component): Finding {
   const effect = own(effects, name);

@@ -67,6 +67,7 @@ export const spaceLikenessOf = (pod: Pod): string =>
 const objectFactsOf = (facts: Facts): ObjectFacts => ({
   now: facts.now,
   list: () => [],
+  isKnown: () => false,
   get(source, namespace, name) {
     const object = facts.get(source, namespace, name, { quiet: true }) ?? undefined;
     return object && source.keep ? (source.keep(object) as typeof object) : object;

@@ -1,10 +1,10 @@
-import { failureOf, isComplete } from '../../../daemon/apimachinery/balsa/workload-health.ts';
 import { findCondition, isPodActive } from '../../../daemon/apimachinery/conditions.ts';
 import { isControlledBy } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { jobs } from '../../../daemon/apimachinery/types/resources.ts';
+import { failureOf, isComplete } from '../../../daemon/health/rules/workloads.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, isRemark, isTrouble, warning } from '../explanation.ts';

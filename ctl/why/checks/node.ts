@@ -1,12 +1,12 @@
 import { componentsCondition } from '../../../daemon/apimachinery/balsa/component-report.ts';
 import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
-import { nodeProblems, readinessWord } from '../../../daemon/apimachinery/balsa/node-problems.ts';
 import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/policy-v1.ts';
 import { poddisruptionbudgets, pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { nodeProblems, readinessWord } from '../../../daemon/health/rules/node-conditions.ts';
 import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';

@@ -1,9 +1,9 @@
 import { isDiagnosis } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
-import { podGraceMs } from '../../../daemon/apimachinery/balsa/workload-health.ts';
 import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { hasCompleted, podGraceMs, startingMs } from '../../../daemon/health/rules/pod-trouble.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
@@ -29,9 +29,6 @@ import { checkScheduling } from './scheduling.ts';
 import { checkLingering } from './sidecar.ts';
 import { checkSubPaths } from './silent-references.ts';
 import { openWarnings } from './warning-events.ts';
-
-/** A pod that has not started after this long, and says nothing, is stuck. */
-const startingMs = 600_000;
 
 const stopping: Check<Pod> = (pod, walk) => {
   const { deletionTimestamp, finalizers = [] } = pod.metadata;
@@ -107,13 +104,13 @@ const checkLivePod = firstOf(
 export const checkPod: Check<Pod> = (pod, walk) => {
   const phase = pod.status?.phase;
   if (pod.metadata.deletionTimestamp) return firstOf(nodeDown, shimSilent, stopping)(pod, walk);
-  if (phase === 'Succeeded') return undefined;
+  if (hasCompleted(pod)) return undefined;
   if (phase === 'Failed') return firstOf(endedByCluster, checkContainers, failed)(pod, walk);
   return allOf(checkPodSpace, checkLivePod, checkPodPolicies, pathFromClient)(pod, walk);
 };
 
 export function podState(pod: Pod, facts: Facts): string {
-  if (pod.status?.phase === 'Succeeded') return 'completed';
+  if (hasCompleted(pod)) return 'completed';
   if (pod.status?.phase === 'Failed') return 'failed';
   return pod.spec.nodeName
     ? `${isKnownReady(pod, facts) ? 'ready' : 'not ready'} on node ${pod.spec.nodeName}`

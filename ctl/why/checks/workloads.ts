@@ -1,4 +1,3 @@
-import { countsOf, isWorkload, troubleOf } from '../../../daemon/apimachinery/balsa/workload-health.ts';
 import { findCondition, isPodActive } from '../../../daemon/apimachinery/conditions.ts';
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
@@ -7,6 +6,7 @@ import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/re
 import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
+import { countsOf, isWorkload, troubleOf } from '../../../daemon/health/rules/workloads.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
 import { type Finding, isFault, isRemark, type Step, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';

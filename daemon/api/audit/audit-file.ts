@@ -1,8 +1,8 @@
 import { createWriteStream, existsSync, fstatSync, openSync, renameSync, type WriteStream } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join, parse } from 'node:path';
+import { failureOf } from '../../lib/components/component.ts';
 import { LastingFailure } from '../../lib/components/health-checks.ts';
-import { errorMessage } from '../../lib/errors.ts';
 import { heapBytes } from '../../lib/heap-size.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { countLostEvent } from './metrics.ts';
@@ -107,7 +107,7 @@ export class AuditFile {
     const fail = (error: unknown): void => {
       this.#writeFailedAt = performance.now();
       this.#logger.error({ err: error, path: this.#path }, 'the audit log cannot be written');
-      this.#failure.failed(`the audit log cannot be written: ${errorMessage(error)}`);
+      this.#failure.failed(failureOf('the audit log cannot be written', error));
     };
     this.#writeFailedAt = undefined;
     this.#stream = undefined;

@@ -1,5 +1,5 @@
+import { failureOf } from '../../lib/components/component.ts';
 import { LastingFailure } from '../../lib/components/health-checks.ts';
-import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every } from '../../lib/periodic.ts';
 import { type Store, StoreError } from '../../store/store.ts';
@@ -23,7 +23,7 @@ export function compactRegularly(store: Store, logger: Logger): () => void {
       failure.clear();
     } catch (error) {
       logger.warn({ err: error }, 'cannot compact the store');
-      failure.failed(`cannot compact the store: ${errorMessage(error)}`);
+      failure.failed(failureOf('cannot compact the store', error));
     }
   });
   return () => void timer.stop();

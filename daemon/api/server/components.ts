@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { type ComponentContext, type ComponentTable, componentsOf } from '../../lib/components/component.ts';
+import { type ComponentContext, type ComponentTable, componentsOf, warningOf } from '../../lib/components/component.ts';
 import { mainThreadOverload } from '../../lib/metrics/overload.ts';
 import { keepPolicyStatus } from '../admission/policy/policy-status.ts';
 import { WebhookClient } from '../admission/webhook/webhook-client.ts';
@@ -64,7 +64,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
     needs: ['registry'],
     start: ({ registry }) => registry.limit,
     health: (limit) => limit.problem(),
-    warning: (limit) => limit.warning(),
+    warning: (limit) => warningOf('StoreFilling', limit.warning()),
   }),
   'proxy-bypass': row({ needs: ['registry'], start: ({ registry }) => bypassProxyForNodes(registry) }),
   tunnels: row({ needs: ['registry'], start: openTunnels }),
@@ -93,7 +93,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   fairness: row({
     needs: ['registry'],
     start: startFairness,
-    warning: () => mainThreadOverload.warning(performance.now()),
+    warning: () => warningOf('Overloaded', mainThreadOverload.warning(performance.now())),
   }),
   listener: row({
     needs: ['registry', 'auth', 'resources', 'extensions', 'audit', 'fairness', 'history', 'tunnels'],

@@ -25,6 +25,7 @@ export const failuresIn = (report: ComponentReport | undefined): ComponentStatus
 
 const isComponent = (value: Partial<ComponentStatus> | null): boolean =>
   [value?.name, value?.state, value?.message].every((text) => typeof text === 'string') &&
+  [value?.kind ?? '', value?.cause ?? ''].every((text) => typeof text === 'string') &&
   Number.isInteger(value?.restarts);
 
 /** Returns the report that the node wrote last, however old it is. */

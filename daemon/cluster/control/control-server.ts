@@ -7,7 +7,12 @@ import {
   type TakeStepRequest,
 } from '../../../proto/generated/balsa/control/v1/authorities.ts';
 import { BackupsService } from '../../../proto/generated/balsa/control/v1/backups.ts';
-import { ControlService, type LogsRequest, type Plugin } from '../../../proto/generated/balsa/control/v1/control.ts';
+import {
+  ControlService,
+  type LogsRequest,
+  type StatusRequest,
+  type StatusResponse,
+} from '../../../proto/generated/balsa/control/v1/control.ts';
 import { ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
 import { ImportsService } from '../../../proto/generated/balsa/control/v1/imports.ts';
 import {
@@ -88,7 +93,6 @@ import type { RestCaller, RestEndpoint } from './rest-caller.ts';
 import { serveService } from './serve-call.ts';
 import { changeSettings, listSettings } from './settings.ts';
 import { listSnapshots, listUploadedSnapshots, saveSnapshot, scheduleSnapshots, uploadSnapshot } from './snapshots.ts';
-import { clusterStatus } from './status.ts';
 import { type ReportRouting, routeReportRequest } from './support.ts';
 import { routeUpgradeStep } from './upgrades.ts';
 import { volumeHandlers } from './volume-handlers.ts';
@@ -108,7 +112,7 @@ export interface ControlServerOptions {
   /** Undefined until the API server has started. */
   readonly removal: () => NodeRemoval | undefined;
   readonly components: () => readonly ComponentStatus[];
-  readonly plugins?: () => Plugin[];
+  readonly status: (caller: RestCaller, request: StatusRequest) => Promise<StatusResponse>;
   /** Undefined until the store has a quorum. */
   readonly settings?: () => ServerSettings | undefined;
   readonly sharedPlugins?: () => { remove(name: string): Promise<void> } | undefined;
@@ -163,7 +167,7 @@ function requireHiddenFromEtcd({ store, secretsKeys }: ControlServerOptions): vo
 }
 
 function controlHandlers(options: ControlServerOptions): Handlers<ControlService> {
-  const { store, version } = options;
+  const { store } = options;
   const snapshots = (): RunningSchedule => {
     requireEmbedded(store, 'snapshots');
     return options.snapshots!;
@@ -171,12 +175,7 @@ function controlHandlers(options: ControlServerOptions): Handlers<ControlService
   const hash = (): string => caHash(new X509Certificate(options.tls.clientCa));
 
   return {
-    status: unary((caller, request) =>
-      clusterStatus(caller, request, store, version, options.components, () => ({
-        directory: options.config.pluginDir,
-        items: options.plugins?.() ?? [],
-      })),
-    ),
+    status: unary(options.status),
     get: unary(getObjects),
     watch: streaming(async function* (caller, request, signal) {
       for await (const event of watchObjects(caller, request, signal)) yield { event };

@@ -8,8 +8,8 @@ import {
 import { apiError } from '../../apimachinery/api-error.ts';
 import { duplicateConditionOf } from '../../apimachinery/balsa/duplicate-node.ts';
 import { wireguardFailureOf } from '../../apimachinery/balsa/network-encryption.ts';
-import { nodeProblems } from '../../apimachinery/balsa/node-problems.ts';
 import { brokenPathsOf } from '../../apimachinery/balsa/pod-network.ts';
+import { findCondition } from '../../apimachinery/conditions.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { Member, Store } from '../../store/store.ts';
 import { sendToAgent, tooOld } from '../upgrade/agent-route.ts';
@@ -33,8 +33,8 @@ export interface UpgradeRouting {
  */
 export function problemsOf(node: Node | undefined): string[] {
   if (node === undefined) return [];
-  const notReady = nodeProblems(node).find(({ type }) => type === 'NotReady');
-  if (notReady !== undefined) return [`it is NotReady: ${notReady.message}`];
+  const ready = findCondition(node.status?.conditions, 'Ready');
+  if (ready?.status !== 'True') return [`it is NotReady: ${ready?.message || ready?.reason || 'no status yet'}`];
   const message = (duplicateConditionOf(node) ?? wireguardFailureOf(node) ?? brokenPathsOf(node))?.message;
   return message ? [message] : [];
 }

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { failureOf } from '../../lib/components/component.ts';
 import { LastingFailure } from '../../lib/components/health-checks.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -149,7 +150,7 @@ export async function openAgentPki(options: AgentPkiOptions): Promise<AgentPki> 
       return true;
     } catch (error) {
       logger.warn({ err: error, until: own().validTo }, 'certificates could not be renewed yet');
-      failure.failed(`certificates that expire on ${own().validTo} cannot be renewed: ${errorMessage(error)}`);
+      failure.failed(failureOf(`certificates that expire on ${own().validTo} cannot be renewed`, error));
       if (error instanceof JoinError && error.isRefusal) throw error;
       onWaiting?.(`waiting for new certificates: ${errorMessage(error)}`);
       return false;

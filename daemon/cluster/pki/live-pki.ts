@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
+import { failureOf } from '../../lib/components/component.ts';
 import { LastingFailure } from '../../lib/components/health-checks.ts';
-import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { startPeriodicCheck } from '../../lib/periodic.ts';
@@ -116,7 +116,7 @@ export async function openPki(
       return isSaved;
     } catch (error) {
       logger.error({ err: error }, 'certificates could not be renewed');
-      failure.failed(`certificates cannot be renewed: ${errorMessage(error)}`);
+      failure.failed(failureOf('certificates cannot be renewed', error));
       return false;
     }
   };

@@ -1,5 +1,19 @@
+// All rules. If several find a problem with the same ID and level, the first one words it.
 import type { ObjectRule, ServerRule } from '../rule.ts';
+import { componentRule } from './components.ts';
+import { lostNodeRule, nodeRule } from './nodes.ts';
+import { routeRules } from './routes.ts';
+import { pluginRule, readinessRule, storeRule } from './servers.ts';
+import { divergedCopyRule, volumeRule } from './volumes.ts';
+import { podRule, workloadRules } from './workloads.ts';
 
-export const objectRules: readonly ObjectRule[] = [];
+export const serverRules: readonly ServerRule[] = [storeRule, nodeRule, readinessRule, componentRule, pluginRule];
 
-export const serverRules: readonly ServerRule[] = [];
+export const objectRules: readonly ObjectRule[] = [
+  lostNodeRule,
+  volumeRule,
+  divergedCopyRule,
+  ...workloadRules,
+  podRule,
+  ...routeRules,
+];

@@ -1,3 +1,4 @@
+import { errorMessage } from '../errors.ts';
 import type { Logger } from '../logger.ts';
 
 export interface Stoppable {
@@ -33,6 +34,14 @@ export interface ComponentProblem {
 }
 
 export type Report = string | ComponentProblem | undefined;
+
+export const warningOf = (kind: string, cause: string | undefined): Report => cause && { kind, cause };
+
+/** Only the error of a system call is known to quote nothing: others may hold a program's output, or a webhook's answer. */
+export function failureOf(what: string, error: unknown): ComponentProblem {
+  const isOfSystem = error instanceof Error && 'syscall' in error;
+  return isOfSystem ? { cause: `${what}: ${error.message}` } : { cause: what, quoted: errorMessage(error) };
+}
 
 /** Returns the fields of a status for what a component has reported. */
 export function reported(report: Report): Pick<ComponentStatus, 'message' | 'kind' | 'cause'> {

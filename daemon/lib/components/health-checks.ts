@@ -1,5 +1,7 @@
 // Loops, informers and supervisors add these checks to `logger.owner`, so their component needs no `health` for them.
+
 import type { Logger } from '../logger.ts';
+import type { Report } from './component.ts';
 import type { HealthCheck } from './owner.ts';
 
 /** Adds a check to the logger's component, if it has one, until that stops or the returned function is called. */
@@ -23,11 +25,14 @@ export class LastingFailure {
     this.#afterMs = afterMs;
   }
 
-  failed(problem: string, now: number = performance.now()): void {
+  failed(problem: Report, now: number = performance.now()): void {
     this.#firstAt ??= now;
-    if (now - this.#firstAt < this.#afterMs) return;
+    const isLasting = now - this.#firstAt >= this.#afterMs;
     this.#remove?.();
-    this.#remove = addHealthCheck(this.#logger, { problem: () => problem });
+    this.#remove = addHealthCheck(this.#logger, {
+      failure: () => problem,
+      problem: () => (isLasting ? problem : undefined),
+    });
   }
 
   /** The operation has succeeded, or is no longer wanted. */

@@ -1,6 +1,6 @@
 import { endsWithin } from '../bounded-wait.ts';
 import type { Logger } from '../logger.ts';
-import type { Stoppable } from './component.ts';
+import type { Report, Stoppable } from './component.ts';
 import type { HealthCheck } from './owner.ts';
 
 const isStoppable = (value: unknown): value is Stoppable =>
@@ -28,7 +28,7 @@ export class ComponentInstance {
   readonly onStop = (stop: () => unknown): void => void this.#stops.push(stop);
 
   /** Returns the first answer of the checks that the component's code has added. */
-  ask(question: keyof HealthCheck): string | undefined {
+  ask(question: keyof HealthCheck): Report {
     for (const check of this.checks) {
       const answer = check[question]?.();
       if (answer !== undefined) return answer;

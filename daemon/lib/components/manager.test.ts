@@ -210,7 +210,7 @@ t.test('the status has problems and children', async (t) => {
   t.same(states(manager), { a: 'waiting' });
   await manager.start();
   t.same(manager.status(), [
-    { name: 'a', state: 'unhealthy', restarts: 0, message: '7 is odd' },
+    { name: 'a', state: 'unhealthy', restarts: 0, message: '7 is odd', cause: '7 is odd' },
     { ...child, name: 'a/part' },
   ]);
 });

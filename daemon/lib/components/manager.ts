@@ -7,6 +7,7 @@ import {
   type ComponentContext,
   type ComponentStatus,
   type ComponentTable,
+  failureOf,
   type Report,
   reported,
   type UncaughtPolicy,
@@ -53,7 +54,7 @@ interface Row<Parts, Env> {
   hasFailed: boolean;
   failures: number;
   restarts: number;
-  lastError: string;
+  lastError?: unknown;
 }
 
 /**
@@ -82,7 +83,7 @@ export class ComponentManager<Parts, Env> {
       });
       const logger = options.logger.child({ [options.logField ?? 'component']: name });
       const counts = { stops: 0, failures: 0, restarts: 0 };
-      this.#rows.push({ name, component, logger, needs, ...counts, hasFailed: false, lastError: '' });
+      this.#rows.push({ name, component, logger, needs, ...counts, hasFailed: false });
     }
   }
 
@@ -136,10 +137,14 @@ export class ComponentManager<Parts, Env> {
         const isAdvisory = state === 'unhealthy' && stateOf(row, fault) === 'running';
         // The problem of a component that is still starting says what it waits for.
         const note = runs ? (component.warning?.(value) ?? row.instance?.ask('warning')) : row.instance?.ask('problem');
-        const { message } = reported(problem ?? note ?? row.lastError);
+        const report = problem ?? note;
+        const failure = typeof problem === 'string' ? row.instance?.ask('failure') : undefined;
+        const said = report
+          ? { ...reported(failure ?? report), message: reported(report).message }
+          : lastErrorOf(row, state);
         const children = (runs ? component.children?.(value) : undefined) ?? [];
         return [
-          { name, state, restarts, message, ...(isAdvisory && { isAdvisory }) },
+          { name, state, restarts, ...said, ...(isAdvisory && { isAdvisory }) },
           ...children.map((child) => ({ ...child, name: `${name}/${child.name}` })),
         ];
       });
@@ -235,7 +240,7 @@ export class ComponentManager<Parts, Env> {
     }
     row.logger.error(uncaught, 'uncaught error');
     if (!counts) return;
-    row.lastError = errorMessage(uncaught.err);
+    row.lastError = uncaught.err;
     if (onUncaught === 'escalate') reportUncaught(this.#options.logger, uncaught);
   }
 
@@ -244,7 +249,7 @@ export class ComponentManager<Parts, Env> {
     const limits = this.#options.backoff ?? backoffs[row.runningSince === undefined ? 'down' : 'running'];
     const delayMs = backoffMs(row.failures++, limits);
     row.hasFailed = true;
-    row.lastError = errorMessage(failure.err);
+    row.lastError = failure.err;
     row.logger.error({ ...failure, delayMs }, 'the component has failed and will be restarted');
     row.timer = setTimeout(() => void this.#stopRows(this.#withDependents([row])), delayMs);
   }
@@ -279,6 +284,15 @@ export class ComponentManager<Parts, Env> {
     for (const row of rows) row.stops--;
     this.#reconcile();
   }
+}
+
+function lastErrorOf<Parts, Env>(
+  { lastError }: Row<Parts, Env>,
+  state: string,
+): Pick<ComponentStatus, 'message' | 'cause'> {
+  if (lastError === undefined) return { message: '' };
+  const { cause } = failureOf(state === 'failed' ? 'it cannot start' : 'it has had an error', lastError);
+  return { message: errorMessage(lastError), ...(state !== 'running' && { cause }) };
 }
 
 function forgetOldFailures<Parts, Env>(row: Row<Parts, Env>): void {

@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync, rmSync } from 'node:fs';
 import { type Clock, systemClock } from '../clock.ts';
+import { failureOf, type Report } from '../components/component.ts';
 import { addHealthCheck } from '../components/health-checks.ts';
 import { errorMessage } from '../errors.ts';
 import type { Logger } from '../logger.ts';
@@ -63,7 +64,7 @@ export class Supervisor {
   #current: Supervised | undefined;
   #checks: Periodic | undefined;
   /** Why no process runs, since one has ended. */
-  #down: string | undefined;
+  #down: Report;
   #exits: readonly { readonly at: number; readonly reason: string }[] = [];
   #released = new AbortController();
 
@@ -71,7 +72,7 @@ export class Supervisor {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.#restarts = new RestartTimer(options.backoff, this.#clock);
-    addHealthCheck(options.logger, { problem: () => this.#down ?? this.#crashLoop() });
+    addHealthCheck(options.logger, { problem: () => this.#down ?? this.#crashLoop(), failure: () => this.#down });
   }
 
   /** The PID of the process that has become ready, until it ends. */
@@ -228,7 +229,7 @@ export class Supervisor {
       await restart();
     } catch (err) {
       if (signal.aborted) return;
-      this.#down = errorMessage(err);
+      this.#down = failureOf(`${name} cannot be restarted`, err);
       const delayMs = this.#restarts.schedule(() => void this.#restart());
       logger.error({ err, delayMs }, `cannot restart ${name}`);
     }

@@ -25,7 +25,7 @@ async function writeVolume(volume: object): Promise<void> {
   if (code !== 0) throw new Error(stderr);
 }
 
-await t.test('a volume that catches up is not called healthy', async (t) => {
+await t.test('a volume that catches up is not called protected, and is no fault', async (t) => {
   const report = { ...deviceWith({ connection: 'Syncing' }), syncedPercent: 40 };
   await writeVolume(reportedVolume({ 'node-1': 'Current', 'node-2': 'Syncing' }, { 'node-1': report }));
 
@@ -33,7 +33,7 @@ await t.test('a volume that catches up is not called healthy', async (t) => {
     stdout: /OPERATION +REPLICATION +COPIES\n.* Syncing +node-1:Current,node-2:Syncing\(40%\)\n/,
     stderr: 'standby copy on node-2: catching up, 40%',
   });
-  t.match(await balsactl('status'), { code: 1, stdout: /0 of 1 protected.*with one server, no volume fails over/s });
+  t.match(await balsactl('status'), { code: 0, stdout: /0 of 1 protected.*with one server, no volume fails over/s });
   await eventually('the metrics have the progress', async () =>
     /balsa_volume_resync_ratio{.*node="node-2"} 0.4/.test(await metrics()),
   );

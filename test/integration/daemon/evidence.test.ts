@@ -5,7 +5,7 @@ import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { joinFlags } from '../../harness/cluster.ts';
-import { startReceiver } from '../../harness/receiver.ts';
+import { startNotificationReceiver } from '../../harness/receiver.ts';
 import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
@@ -13,9 +13,10 @@ t.setTimeout(600_000);
 
 const cluster = createTestCluster(t, 2);
 const [server, agent] = cluster.nodes;
-const receiver = await startReceiver(cluster.outside());
+const receiver = await startNotificationReceiver(cluster.outside());
 await server.start(undefined, ['--role=server']);
 await agent.start(undefined, await joinFlags(server));
+await server.balsactlOutput('config', 'set', `notify-url=${receiver.url}/news`);
 
 const image = 'balsa.local/demo:v1';
 const shell = (script, more = {}) => ({ name: 'main', image, command: ['sh', '-c', script], ...more });
@@ -103,6 +104,15 @@ await t.test('status names the CronJob and the Ingress, without a line of a log'
   t.strictSame(problems.map(({ id }) => id).sort(), ['cronjob/default/nightly', 'ingress/default/shop']);
   t.ok(problems.every(({ cause }) => cause));
   t.notMatch(JSON.stringify(problems), /40321|hunter2/);
+});
+
+await t.test('a problem is sent with its cause and without a log, and so is its end', async (t) => {
+  const wasSent = (news: string) => () => receiver.messages().join(' ').split(' ').includes(news);
+  await eventually('the message', wasSent('+cronjob/default/nightly'), 180_000);
+  t.match(receiver.texts().join(), 'the Job nightly-1 has failed: BackoffLimitExceeded');
+  await server.kubectl(['delete', 'cronjob/nightly']);
+  await eventually('the all-clear', wasSent('-cronjob/default/nightly'), 180_000);
+  t.notMatch(JSON.stringify(receiver.requests), /40321|hunter2|unseen/);
 });
 
 await t.test('setting a receiver tests it, and its URL stays secret', async (t) => {

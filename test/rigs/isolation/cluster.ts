@@ -12,6 +12,7 @@ import { readPair } from '../../../daemon/cluster/pki/pki.ts';
 import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 import { isOnOwnHost } from '../../harness/own-host.ts';
+import { startReceiver } from '../../harness/receiver.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { programsIn, type Teardown, type TestNode } from '../../harness/test-node.ts';
 import { helmDirectory } from '../../integration/helm/charts.ts';
@@ -38,6 +39,8 @@ export interface Cluster {
   readonly apiAddress: string;
   readonly balancerAddress: string;
   readonly backupPassword: string;
+  /** What the receiver of notifications has got. */
+  readonly notifications: { readonly body: string }[];
 }
 
 /** A name that resolves to 127.0.0.1 on every host. */
@@ -82,7 +85,12 @@ export async function startCutOffNodes(t: Teardown, dist: string): Promise<Clust
   execFileSync('ip', ['addr', 'add', `${strangerAddress}/24`, 'dev', 'eth0']);
 
   const backupPassword = `marker${randomBytes(8).toString('hex')}`;
-  const serverFlags = [`--api-address=${apiAddress}`, ...configureServers(directory, backupPassword)];
+  const receiver = await startReceiver(outside());
+  const serverFlags = [
+    `--api-address=${apiAddress}`,
+    `--notify-url=${receiver.url}/news`,
+    ...configureServers(directory, backupPassword),
+  ];
   await server.start(180_000, serverFlags);
   await secondServer.start(180_000, ['--role=server', ...serverFlags, ...(await joinFlags(server, 'server'))]);
 
@@ -107,6 +115,7 @@ export async function startCutOffNodes(t: Teardown, dist: string): Promise<Clust
     directory,
     imagesDirectory,
     backupPassword,
+    notifications: receiver.requests,
     ...addresses,
   };
 }

@@ -93,6 +93,12 @@ export async function startRig(
       const checkMemory = followMemory(nodes, findings);
       await activity(rig, step).catch((error) => findings.add('step failed', `${name}: ${error.message}`, sent));
       checkMemory(sent);
+      for (const { body } of cluster.notifications.splice(0)) {
+        findings.count('notifications');
+        inspect('the receiver of notifications', 'a message', body);
+        // Only a tenant or the thief can have caused this.
+        if (body.includes('"unseen/')) findings.add('node failed', `a rule of health failed, during ${name}`, body);
+      }
       for (const check of logChecks) check(sent);
       if (hasEnded !== undefined) {
         findings.add('node failed', `balsad has ended, during ${name}`, { log: hasEnded, sent });

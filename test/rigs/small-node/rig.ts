@@ -1,6 +1,8 @@
 // One server on a machine with cgroup v2, little memory in all and no swap. It runs small probed pods behind an Ingress,
-// which a client outside calls every few seconds, and backs up a claim again and again. No pod may be evicted or
-// restarted, the kernel may kill no process, and every request and backup must succeed. Run it on an idle machine.
+// which a client outside calls every few seconds, backs up a claim again and again, and has notifications on. No pod may
+// be evicted or restarted, the kernel may kill no process, and every request and backup must succeed.
+// Run it on an idle machine.
+
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -11,6 +13,7 @@ import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
 import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
+import { startReceiver } from '../../harness/receiver.ts';
 import { finish, log, optionsOf } from '../program.ts';
 import { installBuild, StorageMachine } from '../replication/machine.ts';
 import { enterSiteHost } from '../replication/site.ts';
@@ -41,12 +44,15 @@ function troubleOf({ metadata, status }: Pod): string[] {
 const findings = await withCleanUp(async (scope) => {
   const share = scratchDirectory(scope);
   installBuild(options.dist, share);
-  const { wires } = new Testbed(scope);
+  const testbed = new Testbed(scope);
+  const { wires } = testbed;
+  const receiver = await startReceiver(testbed.host('receiver').namespace);
   const machine = new StorageMachine('small', { wires, share, logs: options.out, memoryMebibytes: options.memory });
   scope.teardown(() => machine.destroy());
   const { address } = machine.namespace;
   const balsactl = (words: string) => machine.sh(`node ${share}/dist/balsactl.js ${words}`, timeoutMs);
-  machine.configure(options.flags?.split(' ') ?? []);
+  const notifications = [`--notify-url=${receiver.url}/news`, `--heartbeat-url=${receiver.url}/beat`];
+  machine.configure([...notifications, ...(options.flags?.split(' ') ?? [])]);
   await machine.powerOn();
   const kubeconfig = join(share, 'admin.kubeconfig');
   await eventually('balsad serves', () => balsactl('get serviceaccount default'), timeoutMs, 5000);
@@ -101,6 +107,9 @@ const findings = await withCleanUp(async (scope) => {
   };
   for (const check of [checkBackups, () => balsactl('status'), checkPods])
     await check().catch((error: Error) => found.add(error.message));
+  // The heartbeat is sent only while the rules run.
+  if (options.minutes > 2 && !receiver.requests.some(({ path }) => path === '/beat'))
+    found.add('no heartbeat was sent');
   if (!/^oom_kill 0$/m.test(await machine.sh('cat /proc/vmstat'))) found.add('the kernel has killed a process');
   log(`${counts.requests} requests; ${counts.leastAvailable} MiB were available at least, with these anonymous MiB:`);
   log(counts.processes);

@@ -3,7 +3,8 @@
 import { Gauge } from 'prom-client';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import { formatTime } from '../../../apimachinery/time.ts';
-import type { ComponentStatus } from '../../../lib/components/component.ts';
+import { type ComponentStatus, type Report, reported } from '../../../lib/components/component.ts';
+import { inTurns } from '../../../lib/group-by.ts';
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { otherVolumeReason } from '../../rules/backup-opt-out.ts';
 import { type BackupState, type TaskName, taskNames } from '../../rules/backup-state.ts';
@@ -42,11 +43,11 @@ const passwordIsKnown =
 const storageKeysAreShared =
   "trustAgents gives agents this storage's credentials, so a stolen agent could read and delete all backups, and take over the cluster. It is not needed for S3 with an access key, SFTP, a REST server or a directory, nor for B2, Azure or GCS if every server has rclone";
 
-const row = (name: string, state: ComponentStatus['state'], message: string): ComponentStatus => ({
+const row = (name: string, state: ComponentStatus['state'], report: Report): ComponentStatus => ({
   name,
   state,
   restarts: 0,
-  message,
+  ...reported(report),
 });
 
 function claimRows({ verdicts, repositoryError }: BackupReport): ComponentStatus[] {
@@ -54,15 +55,18 @@ function claimRows({ verdicts, repositoryError }: BackupReport): ComponentStatus
     // The repository's error has its own status row, and is not repeated for each volume.
     const failure =
       error === repositoryIsClosed ? (repositoryError ? undefined : 'the repository could not be opened') : error;
-    const parts = [failure && `the backup failed: ${failure}`, overdue && `the backup is overdue: ${overdue}`].filter(
-      Boolean,
-    );
-    return parts.length === 0 ? [] : [row(keyOf(claim), 'unhealthy', parts.join('; '))];
+    const isOverdue = overdue && `the backup is overdue: ${overdue}`;
+    // The error can quote what a hook has printed.
+    const report = failure
+      ? { cause: 'the backup failed', quoted: [failure, isOverdue].filter(Boolean).join('; ') }
+      : overdue && { cause: 'the backup is overdue', quoted: overdue };
+    return report ? [row(keyOf(claim), 'unhealthy', report)] : [];
   });
   const leftOut = rows.length - maxClaimsShown;
   const rest =
     leftOut > 0 ? [row('others', 'unhealthy', `the backups of ${leftOut} more claims have failed or are overdue`)] : [];
-  return [...rows.sort((a, b) => a.name.localeCompare(b.name)).slice(0, maxClaimsShown), ...rest];
+  const sorted = rows.sort((a, b) => a.name.localeCompare(b.name));
+  return [...inTurns(sorted, ({ name }) => name.split('/')[0]).slice(0, maxClaimsShown), ...rest];
 }
 
 /**
@@ -81,7 +85,11 @@ function warningRows({ verdicts, unsupportedClaims }: BackupReport): ComponentSt
       'inconsistent',
       warned.map(({ claim }) => keyOf(claim)),
       `the last backup is a live copy: ${warned[0]?.warning}`,
-    ),
+    ).map((one) => ({
+      ...one,
+      kind: 'LiveCopy',
+      cause: `a database was running during the last backup of ${warned.length} of the claims`,
+    })),
     ...rowOf('not-backed-up', unsupportedClaims, otherVolumeReason),
   ];
 }
@@ -116,9 +124,9 @@ const protectionRows = ({ state, agentsGetStorageKeys }: BackupReport): Componen
   ...(agentsGetStorageKeys ? [row('storage', 'running', storageKeysAreShared)] : []),
 ];
 
-function taskProblem({ state, overduePrune }: BackupReport, task: TaskName): string | undefined {
-  const cause = state[task]?.error ?? (task === 'prune' ? overduePrune : undefined);
-  return cause === undefined ? undefined : `${taskFailures[task]}: ${cause}`;
+function taskProblem({ state, overduePrune }: BackupReport, task: TaskName): Report {
+  const quoted = state[task]?.error ?? (task === 'prune' ? overduePrune : undefined);
+  return quoted === undefined ? undefined : { cause: taskFailures[task], quoted };
 }
 
 /** The rows below the component `volume-backups`. */

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { node, pod } from '../testing/objects.ts';
-import { componentsAnnotation } from './component-report.ts';
-import { nodeProblems } from './node-problems.ts';
+import { componentsAnnotation } from '../../apimachinery/balsa/component-report.ts';
+import { node, pod } from '../../apimachinery/testing/objects.ts';
+import { nodeProblems } from './node-conditions.ts';
 
 /** The types of the problems; faults with an exclamation mark. */
 function problemsOf({ conditions = {}, pods, stale = false, ...fields }) {

@@ -1,13 +1,13 @@
 // Lists everything that is wrong with a node or keeps pods away from it, for `status`, `why`, the console and the metric.
 
+import { componentReportOf, componentsCondition, failuresIn } from '../../apimachinery/balsa/component-report.ts';
+import { duplicateConditionType } from '../../apimachinery/balsa/duplicate-node.ts';
+import { nodeLossCondition } from '../../apimachinery/balsa/node-loss.ts';
+import { brokenPathsCondition } from '../../apimachinery/balsa/pod-network.ts';
+import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
+import type { Node, NodeCondition, Pod } from '../../apimachinery/types/core-v1.ts';
 import { isIpv6 } from '../../lib/ip.ts';
 import { own } from '../../lib/own-keys.ts';
-import { findCondition, isPodTerminal } from '../conditions.ts';
-import type { Node, NodeCondition, Pod } from '../types/core-v1.ts';
-import { componentReportOf, componentsCondition, failuresIn } from './component-report.ts';
-import { duplicateConditionType } from './duplicate-node.ts';
-import { nodeLossCondition } from './node-loss.ts';
-import { brokenPathsCondition } from './pod-network.ts';
 
 export interface NodeProblem {
   /** `NotReady`, `Cordoned`, `TooManyPods`, `PodRangeFull`, the type of a condition, or the key of a taint. */
@@ -28,6 +28,10 @@ const faultyConditions: Readonly<Record<string, string | null>> = {
   [nodeLossCondition]: null,
   [brokenPathsCondition.type]: null,
 };
+
+/** Whether Balsa itself words the message of a problem of this type. */
+export const isOwnCondition = (type: string): boolean =>
+  Object.hasOwn(faultyConditions, type) || type === 'PodRangeFull' || type === uninitializedTaint;
 
 /** The conditions of node-problem-detector, and those named like them. */
 const detectedProblem = /^(KernelDeadlock|Read[oO]nlyFilesystem|Frequent.+|Corrupt.+)$|(Problem|Unhealthy|Pressure)$/;

@@ -2,7 +2,7 @@ import t from 'tap';
 import { nodes } from '../apimachinery/types/resources.ts';
 import { createLogger } from '../lib/logger.ts';
 import { apiMetricsText } from '../lib/metrics/metrics.ts';
-import { measureNodeProblems } from './node-problem-metrics.ts';
+import { measureNodeProblems } from './metrics.ts';
 
 t.test('scrapes share their lists, and a later one reads only the nodes', async (t) => {
   const node = { metadata: { name: 'n' }, spec: {}, status: { allocatable: { pods: '1' } } };

@@ -1,4 +1,4 @@
-import type { Plugin } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { Plugin } from '../../../proto/generated/balsa/control/v1/control.ts';
 
 export interface ServerPlugins {
   readonly server: string;

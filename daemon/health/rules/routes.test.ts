@@ -1,10 +1,13 @@
 import t from 'tap';
-import { routeJudge } from './route-health.ts';
+import { judgeObjects } from '../judge.ts';
+import { listOf } from '../testing/objects.ts';
+import { routeRules } from './routes.ts';
 
 const metadata = { namespace: 'a', name: 'web', creationTimestamp: '2027-01-01T00:00:00Z' };
 const later = Date.parse('2027-01-01T01:00:00Z');
-const service = { metadata, spec: { ports: [{ name: 'http', port: 80 }] } };
+const service = { kind: 'Service', metadata, spec: { ports: [{ name: 'http', port: 80 }] } };
 const slice = {
+  kind: 'EndpointSlice',
   metadata: { namespace: 'a', labels: { 'kubernetes.io/service-name': 'web' } },
   ports: [{ name: 'http' }],
   endpoints: [{ addresses: ['10.0.0.1'] }],
@@ -20,6 +23,9 @@ const annotated = (name, value) => ({
   metadata: { ...metadata, annotations: { [`nginx.ingress.kubernetes.io/${name}`]: value } },
 });
 
+const causesOf = async (objects, now) =>
+  (await judgeObjects(listOf(objects), now, undefined, routeRules)).problems.map(({ cause }) => cause);
+
 for (const [name, object, services, slices, problem, now = later] of [
   ['a served Ingress', ingress({ number: 80 }), [service], [slice]],
   ['a port by its name', ingress({ name: 'http' }), [service], [slice]],
@@ -33,7 +39,7 @@ for (const [name, object, services, slices, problem, now = later] of [
     [{ ...slice, ports: null }],
     'has no endpoints for port 80',
   ],
-  ['an ExternalName', ingress({ number: 80 }), [{ metadata, spec: { type: 'ExternalName' } }], []],
+  ['an ExternalName', ingress({ number: 80 }), [{ ...service, spec: { type: 'ExternalName' } }], []],
   ['a new Ingress', ingress({ number: 80 }), [], [], undefined, Date.parse(metadata.creationTimestamp)],
   [
     'a route to another namespace',
@@ -49,7 +55,7 @@ for (const [name, object, services, slices, problem, now = later] of [
   ['a backend without weight', route({ name: 'web', port: 80, weight: 0 }), [], []],
 ])
   t.test(name, async (t) => {
-    const messages = routeJudge(services, slices, now)(object).map(({ message }) => message);
+    const messages = await causesOf([object, ...services, ...slices], now);
     t.strictSame(messages, problem ? [`requests fail: its Service web ${problem}`] : []);
   });
 
@@ -63,26 +69,32 @@ t.test('a Service without endpoints is a fault only if nothing is there to give 
   const parked = (kind, more = {}) => workload(kind, { replicas: 0 }, more);
   const ownedBy = (kind) => ({ ownerReferences: [{ kind, controller: true }] });
   const cronJob = workload('CronJob', { template: undefined, jobTemplate: { spec: { template } } });
-  const isFault = (workloads, selector = { app: 'web' }, more = {}, slices = []) => {
-    const backend = { metadata: { ...metadata, ...more }, spec: { ...service.spec, selector } };
-    const judge = routeJudge([backend], slices, later, workloads);
-    return [ingress({ number: 80 }), route({ name: 'web', port: 80 })].flatMap(judge).length > 0;
+  const isFault = async (workloads, selector = { app: 'web' }, more = {}, slices = []) => {
+    const backend = { ...service, metadata: { ...metadata, ...more }, spec: { ...service.spec, selector } };
+    const routes = [ingress({ number: 80 }), route({ name: 'web', port: 80 })];
+    return (await causesOf([...routes, backend, ...slices, ...workloads], later)).length > 0;
   };
 
   for (const kind of ['Deployment', 'StatefulSet', 'ReplicaSet', 'ReplicationController'])
-    t.notOk(isFault([parked(kind)]), `a ${kind} at zero`);
-  t.notOk(isFault([workload('DaemonSet')]), 'a DaemonSet that selects no node');
-  t.notOk(isFault([workload('Job', { suspend: true })]), 'a suspended Job');
-  t.notOk(isFault([cronJob]), 'a CronJob between its runs');
-  t.notOk(isFault([workload('Deployment', { replicas: 1 })]), 'a Deployment between two pods');
-  t.notOk(isFault([parked('ReplicaSet', ownedBy('Rollout'))]), "another controller's ReplicaSet");
-  t.notOk(isFault([parked('StatefulSet')], { 'statefulset.kubernetes.io/pod-name': 'web-0' }), 'one pod by its name');
-  t.notOk(isFault([parked('StatefulSet')], { app: 'web', role: 'primary' }), 'a label that only running pods get');
-  t.notOk(isFault([], undefined, ownedBy('Cluster')), "an operator's Service");
+    t.notOk(await isFault([parked(kind)]), `a ${kind} at zero`);
+  t.notOk(await isFault([workload('DaemonSet')]), 'a DaemonSet that selects no node');
+  t.notOk(await isFault([workload('Job', { suspend: true })]), 'a suspended Job');
+  t.notOk(await isFault([cronJob]), 'a CronJob between its runs');
+  t.notOk(await isFault([workload('Deployment', { replicas: 1 })]), 'a Deployment between two pods');
+  t.notOk(await isFault([parked('ReplicaSet', ownedBy('Rollout'))]), "another controller's ReplicaSet");
+  t.notOk(
+    await isFault([parked('StatefulSet')], { 'statefulset.kubernetes.io/pod-name': 'web-0' }),
+    'one pod by its name',
+  );
+  t.notOk(
+    await isFault([parked('StatefulSet')], { app: 'web', role: 'primary' }),
+    'a label that only running pods get',
+  );
+  t.notOk(await isFault([], undefined, ownedBy('Cluster')), "an operator's Service");
 
-  t.ok(isFault([parked('Deployment')], { app: 'wbe' }), 'a typo');
-  t.ok(isFault([workload('Deployment')], { app: 'web', role: 'primary' }), 'a label that the running pods lack');
-  t.ok(isFault([parked('Deployment', { namespace: 'b' })]), 'a workload of another namespace');
-  t.ok(isFault([parked('ReplicaSet', ownedBy('Deployment'))]), 'an old revision');
-  t.ok(isFault([workload('Deployment')], undefined, {}, [{ ...slice, ports: null }]), 'pods without the port');
+  t.ok(await isFault([parked('Deployment')], { app: 'wbe' }), 'a typo');
+  t.ok(await isFault([workload('Deployment')], { app: 'web', role: 'primary' }), 'a label that the running pods lack');
+  t.ok(await isFault([parked('Deployment', { namespace: 'b' })]), 'a workload of another namespace');
+  t.ok(await isFault([parked('ReplicaSet', ownedBy('Deployment'))]), 'an old revision');
+  t.ok(await isFault([workload('Deployment')], undefined, {}, [{ ...slice, ports: null }]), 'pods without the port');
 });

@@ -1,6 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
 import { nodeLossCondition } from '../apimachinery/balsa/node-loss.ts';
-import { capacityProblems, type NodeProblem, nodeProblems } from '../apimachinery/balsa/node-problems.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -9,7 +8,9 @@ import type { Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
 import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
 import { inTimeSlices } from '../lib/time-slices.ts';
+import type { Observe } from './monitor.ts';
 import { podsByNode } from './pods-by-node.ts';
+import { capacityProblems, type NodeProblem, nodeProblems } from './rules/node-conditions.ts';
 
 const fromCache = { resourceVersion: '0', skipUnreadable: true };
 /** Pods are many, so scrapes share a count of them for this long. */
@@ -63,6 +64,40 @@ export function measureNodeProblems(client: ApiClient, logger: Logger): Stoppabl
       collecting = undefined;
     });
     return collecting;
+  });
+  return { stop };
+}
+
+/** Shows the problems of `balsactl status` at the leader's `/metrics`. The rules run only for a scrape, at most twice a minute. */
+export function measureProblems(observe: Observe, isLeader: () => boolean): Stoppable {
+  let latest = '';
+  let judging: Promise<void> = Promise.resolve();
+  let judgeAt = 0;
+
+  async function judge(): Promise<void> {
+    judgeAt = Number.POSITIVE_INFINITY;
+    try {
+      const registry = new Registry();
+      const labelNames = ['problem', 'kind', 'level', 'namespace'];
+      const gauge = new Gauge({
+        name: 'balsa_problem',
+        help: '1 for each problem of balsactl status',
+        labelNames,
+        registers: [registry],
+      });
+      for (const { id, kind, level, namespace = '' } of (await observe()).problems)
+        gauge.set({ problem: id, kind, level, namespace }, 1);
+      latest = await registry.metrics();
+    } finally {
+      judgeAt = performance.now() + recountAfterMs / 2;
+    }
+  }
+
+  const stop = includeInApiMetrics(async () => {
+    if (!isLeader()) return '';
+    if (performance.now() >= judgeAt) judging = judge();
+    await endsWithin(countWaitMs, judging);
+    return latest;
   });
   return { stop };
 }

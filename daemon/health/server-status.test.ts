@@ -1,6 +1,6 @@
 import t from 'tap';
-import { MemoryStore } from '../../store/memory-store.ts';
-import { clusterStatus } from './status.ts';
+import { MemoryStore } from '../store/memory-store.ts';
+import { serverStatus } from './server-status.ts';
 
 const podOf = (n: number) => ({
   metadata: { name: `p${n}`, namespace: 'default', creationTimestamp: '2020-01-01T00:00:00Z' },
@@ -27,15 +27,14 @@ t.test('the status reads long lists in pages, and counts all of them', async (t)
   };
   const components = [{ name: 'dns', state: 'running', restarts: 0, message: '' }];
   const plugins = { plugins: [{ name: 'policy' }] };
-  const statusFor = (...groups: string[]) =>
-    clusterStatus(
-      { ...caller, identity: { groups } },
-      {},
-      { store: new MemoryStore() },
-      'v1',
-      () => components,
-      () => plugins,
-    );
+  const server = {
+    store: { store: new MemoryStore() },
+    version: 'v1',
+    components: () => components,
+    plugins: () => plugins,
+  };
+  const statusFor = async (...groups: string[]) =>
+    (await serverStatus(server, { ...caller, identity: { groups } }, {})).reply;
   const status = await statusFor();
   t.equal(longestPage, 250);
   t.match(status, { podsTotal: 600, podsReady: 599, unhealthyPods: [{ name: 'p599', reason: 'NotReady' }] });

@@ -1,5 +1,8 @@
 import t from 'tap';
-import { failingWorkloads, judgeWorkloads } from './workload-health.ts';
+import { judgeObjects } from '../judge.ts';
+import { listOf } from '../testing/objects.ts';
+import { lostNodeRule } from './nodes.ts';
+import { podRule, workloadRules } from './workloads.ts';
 
 const now = Date.parse('2030-01-01T12:00:00Z');
 const ago = (seconds) => new Date(now - seconds * 1000).toISOString();
@@ -7,11 +10,13 @@ const holds = (type, more = {}) => ({ conditions: [{ type, status: 'True', ...mo
 
 const object = (kind, name, { owner, age = 3600, metadata, spec, status } = {}) => ({
   kind,
+  apiVersion: /Job$/.test(kind) ? 'batch/v1' : 'apps/v1',
   metadata: {
     name,
+    namespace: 'shop',
     uid: name,
     creationTimestamp: ago(age),
-    ownerReferences: owner && [{ uid: owner, controller: true }],
+    ownerReferences: owner && [{ uid: owner, name: owner, kind: 'Owner', controller: true }],
     ...metadata,
   },
   spec,
@@ -30,6 +35,7 @@ const running = (seconds, reason, more) => {
   };
   return podWith('running', { phase: 'Running', containerStatuses: [container] }, more);
 };
+const pulling = (age) => podWith('pulling', { phase: 'Pending', ...holds('PodReadyToStartContainers') }, { age });
 const set = (more) => object('ReplicaSet', 'set', { spec: { replicas: 1 }, ...more });
 const job = (name, condition, more) => object('Job', name, { status: condition && holds(condition), ...more });
 const deleted = (seconds) => ({ metadata: { deletionTimestamp: ago(seconds) } });
@@ -49,7 +55,7 @@ const cases = {
   'a Job has failed, and its pod is gone': [[job('job', 'Failed')], ['job']],
   "of a CronJob's failed runs, the last counts": [
     [job('job', 'Failed', { owner: 'cron' }), job('next', 'Failed', { owner: 'cron', age: 60 })],
-    ['next'],
+    ['cron'],
   ],
   'the last run of a suspended CronJob does not, unless it was started by hand': [
     [
@@ -60,8 +66,14 @@ const cases = {
         metadata: { annotations: { 'cronjob.kubernetes.io/instantiate': 'manual' } },
       }),
     ],
-    ['manual'],
+    ['cron'],
   ],
+  'a shell was left with Ctrl-C': [
+    [podWith('shell', { phase: 'Failed' }, { container: { stdin: true, tty: true } })],
+    [],
+  ],
+  'an image is being pulled': [[pulling(300)], []],
+  'for too long': [[pulling(700)], ['pulling']],
   'a pod stops within its grace period': [[running(600, undefined, deleted(-100))], []],
   'a ready pod outlasts it': [[ready(undefined, deleted(100))], ['ready']],
   'a container has started after a reboot': [[running(5, 'Unknown')], []],
@@ -95,19 +107,64 @@ const cases = {
 
 t.test('which pods and workloads are unhealthy', async (t) => {
   for (const [name, [objects, expected]] of Object.entries(cases)) {
-    const [pods, workloads] = [true, false].map((isPod) => objects.filter(({ kind }) => (kind === 'Pod') === isPod));
-    const { unhealthyPods, unhealthyWorkloads } = await judgeWorkloads(pods, workloads, now);
-    t.strictSame(
-      [...unhealthyPods, ...unhealthyWorkloads].map((one) => one.name),
-      expected,
-      name,
-    );
+    const found = [];
+    const note = (problem, one) => found.push(one.kind === 'Pod' ? one.metadata.name : problem.object.name);
+    const { unseen } = await judgeObjects(listOf(objects), now, note, [podRule, ...workloadRules]);
+    t.strictSame([found, unseen], [expected, []], name);
   }
 });
 
-t.test("a namespace's failing workloads hide no other's, and quote no pod's message", async (t) => {
-  const podOf = (namespace, workload) => ({ namespace, name: 'p', reason: 'Error', message: 'a log', workload });
-  const loud = Array.from({ length: 100 }, (_, index) => podOf('loud', `Job/j${index}`));
-  const found = failingWorkloads([...loud, podOf('quiet', 'Deployment/web'), podOf('quiet', 'Deployment/web')], []);
-  t.strictSame(found.slice(5), [{ namespace: 'quiet', kind: 'Deployment', name: 'web', message: 'pod p: Error' }]);
+const problemsOf = async (objects) =>
+  (await judgeObjects(listOf(objects), now, undefined, [lostNodeRule, podRule])).problems;
+const node = (name, status, spec = {}) => ({
+  kind: 'Node',
+  metadata: { name },
+  spec,
+  status: { conditions: [{ type: 'Ready', status }] },
+});
+const on = (nodeName, pod) => ({ ...pod, spec: { ...pod.spec, nodeName } });
+
+t.test("only `quoted` has a log or a user's text", async (t) => {
+  const terminated = { reason: 'Error', exitCode: 3, message: 'hunter2' };
+  const status = { phase: 'Running', containerStatuses: [{ name: 'main', state: { terminated } }] };
+  const [{ quoted, ...problem }] = await problemsOf([on('a', podWith('p', status, { owner: 'web;hunter2' }))]);
+  t.match(problem, { id: 'pod/shop/p', cause: 'container main has ended with exit code 3' });
+  t.strictSame(problem.next.command, ['balsactl', 'why', 'pod/p', '-n', 'shop']);
+  t.notMatch(JSON.stringify(problem), 'hunter2');
+  t.equal(quoted.text, 'hunter2');
+});
+
+t.test('a pod without a node has a cause', async (t) => {
+  const causeWith = async (spec, ...nodes) => {
+    const pod = podWith('p', { conditions: [{ type: 'PodScheduled', status: 'False' }] });
+    return (await problemsOf([{ ...pod, spec: { ...pod.spec, ...spec } }, ...nodes]))[0].cause;
+  };
+  t.match(await causeWith({ nodeSelector: { no: 'node' } }, node('a', 'True')), 'node selector');
+  t.match(await causeWith({}, node('a', 'True', { unschedulable: true })), 'cordoned');
+  t.match(await causeWith({}, node('a', 'True', { taints: [{ key: 'k', effect: 'NoSchedule' }] })), 'taint');
+  t.match(await causeWith({ volumes: [{ persistentVolumeClaim: { claimName: 'db' } }] }), 'claim db does not exist');
+});
+
+t.test('a lost node names the applications that it takes along, and stands for no other', async (t) => {
+  const unready = (name, owner) => podWith(name, { phase: 'Running' }, { owner });
+  const problems = await problemsOf([
+    node('lost', 'Unknown'),
+    node('well', 'True'),
+    on('lost', unready('db-0', 'db')),
+    on('lost', unready('web-1', 'web')),
+    on('well', ready('web')),
+    on('well', unready('other-1', 'other')),
+  ]);
+  t.match(problems[0], { id: 'node/lost', staysDown: { length: 1, 0: { name: 'db' } } });
+  t.strictSame(
+    problems.filter((one) => !one.mayFollowLostNode).map(({ id }) => id),
+    ['node/lost', 'owner/shop/other'],
+  );
+});
+
+t.test('a drained node may be switched off', async (t) => {
+  const drained = node('a', 'Unknown', { unschedulable: true });
+  const ofDaemonSet = podWith('agent', {}, { metadata: { ownerReferences: [{ kind: 'DaemonSet' }] } });
+  t.strictSame(await problemsOf([drained, on('a', ofDaemonSet)]), []);
+  t.match(await problemsOf([drained, on('a', ready())]), [{ id: 'node/a' }], 'but not one that is only cordoned');
 });

@@ -1,0 +1,99 @@
+// The problems that components report. A node says only what is wrong: the summary and the command are chosen here.
+
+import type { Component } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { own } from '../../lib/own-keys.ts';
+import { clusterComponents, type OfServer } from '../cluster-components.ts';
+import { askWhy, type NextStep, oneWord, type Problem, runStatus } from '../problem.ts';
+import type { ServerRule } from '../rule.ts';
+import { lostNodesOf } from './nodes.ts';
+
+interface Kind {
+  summary(node: string): string;
+  readonly next?: NextStep;
+  /** All nodes that report it have one problem together. */
+  readonly isClusterWide?: true;
+}
+
+const kinds: Readonly<Record<string, Kind>> = {
+  StoreFilling: { summary: () => 'The store is nearly full', isClusterWide: true },
+  Overloaded: { summary: (node) => `Server ${node} is overloaded` },
+  SlowDisk: { summary: (node) => `The store's disk on ${node} is slow` },
+  NotDelivered: { summary: (node) => `Server ${node} cannot send notifications` },
+  LiveCopy: { summary: () => 'A backup may be inconsistent' },
+};
+
+/** The effect of each component's failure on users. */
+export const effects: Readonly<Record<string, string>> = {
+  dns: 'pods there may not resolve names',
+  proxy: 'connections to Services from there, and to its node ports, may fail',
+  network: 'pods there may be cut off',
+  'network-policy': 'NetworkPolicies may not be enforced there, and pods may not start',
+  haproxy: 'requests to Ingresses and Gateways there may fail',
+  announcer: 'load balancer addresses may not answer',
+  scheduler: 'no pod gets a node',
+  controllers: 'no pods are created or replaced',
+};
+
+/** For the rows whose whole message can quote a Secret. */
+const fixedCauses: Readonly<Record<string, string>> = {
+  helm: 'the chart cannot be installed or upgraded',
+  manifests: 'the manifest cannot be applied',
+  plugins: 'the plugin does not load, or keeps failing',
+  traefik: 'the Ingresses cannot be moved between the built-in proxy and Traefik',
+  settings: "the server cannot apply the cluster's settings",
+};
+
+/** Every server reports the same of these. */
+const ofEveryServer = /^(api\/storage-limit$|settings\/)/;
+/** Their parts are named `<namespace>/<name>`, after the objects of users. */
+const withNamespacedParts = ['volume-backups', 'helm'];
+
+/** compat(0.5.0): A node of an earlier release marks a warning of harm only in its message. */
+const isOldWarning = ({ name, message, cause }: Component): boolean =>
+  cause === undefined &&
+  /^((api\/storage-limit|api\/fairness|disks): warning|volume-backups\/inconsistent:)/.test(`${name}: ${message}`);
+
+/** `isOfServer`: a server has said it. Any other node speaks only of itself. */
+function problemOf(component: OfServer<Component>, isOfServer: boolean): Problem {
+  const { server, state, message, cause } = component;
+  const name = /^[\w./-]{1,320}$/.exec(component.name)?.[0] ?? oneWord(component.name.split('/')[0]) ?? 'unknown';
+  const [row = '', namespace, object] = name.split('/');
+  const isWarning = state === 'running';
+  const kind = own(kinds, component.kind ?? '');
+  const isClusterWide = isOfServer && (component.isOfLeader || ofEveryServer.test(name));
+  const effect = own(effects, name);
+  const summary = `The component ${name} on ${server} ${isWarning ? 'has a warning' : `is ${oneWord(state)}`}`;
+  return {
+    id: `${isWarning ? 'warning' : 'component'}/${isClusterWide || (isWarning && kind?.isClusterWide) ? '' : `${server}/`}${name}`,
+    kind: kind ? component.kind! : isWarning ? 'ComponentWarning' : 'ComponentFailed',
+    object: { kind: 'Component', name: `${server}/${name}` },
+    level: isWarning ? 'will-break' : 'down',
+    summary: kind?.summary(server) ?? `${summary}${effect && !isWarning ? `, so ${effect}` : ''}`,
+    cause:
+      own(fixedCauses, row) ??
+      cause ??
+      (message ? 'its message can quote a log, so only balsactl shows it' : 'its start has not ended'),
+    next: kind?.next ?? (isOfServer ? runStatus : askWhy({ kind: 'Node', name: server })),
+    quoted: message === cause ? undefined : { log: message },
+    namespace: isOfServer && withNamespacedParts.includes(row) && object !== undefined ? namespace : undefined,
+    node: isClusterWide ? undefined : server,
+  };
+}
+
+export const componentRule: ServerRule = {
+  name: 'components',
+  judge(facts) {
+    const { components, failing } = clusterComponents(facts.reply, facts.answers);
+    const lost = lostNodesOf(facts);
+    const servers = new Set(facts.reply.members.map(({ name }) => name));
+    // The backups and tasks fail because the repository does.
+    const repository = failing.find(({ name, server }) => name === 'volume-backups/repository' && servers.has(server));
+    const causes = failing.filter(
+      (one) => !repository || one === repository || !one.name.startsWith('volume-backups/'),
+    );
+    const warnings = components.filter((one) => one.state === 'running' && (one.kind || isOldWarning(one)));
+    return [...causes, ...warnings]
+      .filter(({ server }) => !lost.has(server))
+      .map((one) => problemOf(one, servers.has(one.server)));
+  },
+};

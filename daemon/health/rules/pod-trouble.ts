@@ -1,0 +1,145 @@
+// Decides whether one pod is in trouble, and says why in Balsa's own words.
+import { isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import {
+  findCondition,
+  isConditionTrue,
+  isNodeReady,
+  isPodReady,
+  isPodTerminal,
+} from '../../apimachinery/conditions.ts';
+import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
+import { controllerOf } from '../../apimachinery/owner-reference.ts';
+import { statusesOf } from '../../apimachinery/pod-containers.ts';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
+import { isName, oneWord, timeOf } from '../problem.ts';
+import type { ObjectFacts } from '../rule.ts';
+
+export interface Trouble {
+  /** One word, as in kubectl's STATUS column. */
+  readonly reason: string;
+  /** That of a pod can be the end of its log. */
+  readonly message: string;
+  /** In Balsa's own words. A workload's trouble needs it only if `message` quotes something. */
+  readonly cause?: string;
+  readonly since?: number | undefined;
+}
+
+/** How long a pod may take to start, beyond what its probes allow, or to stop, beyond its grace period. */
+export const podGraceMs = 30_000;
+/** How long a pod whose sandbox and volumes are ready may pull its images and run its init containers. */
+export const startingMs = 600_000;
+
+export const createdAt = ({ metadata }: KubernetesObject): number => timeOf(metadata?.creationTimestamp);
+export const hasFailed = (pod: Pod): boolean => pod.status?.phase === 'Failed';
+
+/** A shell ends with the exit code of its last command, which says nothing about the cluster. */
+export const isFinishedShell = (pod: Pod): boolean =>
+  isPodTerminal(pod) &&
+  !pod.status?.reason &&
+  !controllerOf(pod) &&
+  pod.spec.containers.some(({ stdin, tty }) => stdin && tty);
+
+export const hasCompleted = (pod: Pod): boolean => pod.status?.phase === 'Succeeded' || isFinishedShell(pod);
+
+/** A container that runs again after its own failure gets no new time to start. One that a reboot has ended does. */
+function isStarting(pod: Pod, now: number): boolean {
+  const starts = statusesOf(pod).flatMap(({ name, state, lastState }) => {
+    const ended = lastState?.terminated?.reason;
+    if (!state?.running || (ended !== undefined && !ended.endsWith('Unknown'))) return [];
+    const { startupProbe: startup, readinessProbe: readiness } =
+      pod.spec.containers.find((container) => container.name === name) ?? {};
+    const startupSeconds = (startup?.failureThreshold ?? 0) * (startup?.periodSeconds ?? 0);
+    const delaySeconds = Math.max(startup?.initialDelaySeconds ?? 0, readiness?.initialDelaySeconds ?? 0);
+    // A container that was ready once has finished starting, even if it is unready now.
+    const wasReady =
+      timeOf(findCondition(pod.status?.conditions, 'Ready')?.lastTransitionTime) >
+      timeOf(state.running.startedAt) + podGraceMs;
+    return wasReady ? [] : timeOf(state.running.startedAt) + (startupSeconds + delaySeconds) * 1000;
+  });
+  const isPreparing =
+    pod.status?.phase === 'Pending' &&
+    isConditionTrue(pod.status.conditions, 'PodReadyToStartContainers') &&
+    statusesOf(pod).every(({ restartCount }) => restartCount === 0);
+  return (
+    now < Math.max(createdAt(pod), timeOf(pod.status?.startTime), ...starts) + (isPreparing ? startingMs : podGraceMs)
+  );
+}
+
+/** Why a pod that should be ready is not; undefined when all is well. */
+export function podTrouble(pod: Pod, now: number): Trouble | undefined {
+  const { status, metadata } = pod;
+  if (hasCompleted(pod)) return undefined;
+  if (metadata.deletionTimestamp) {
+    const since = timeOf(metadata.deletionTimestamp);
+    return now < since + podGraceMs ? undefined : { reason: 'Terminating', message: 'its grace period is over', since };
+  }
+  if (isPodReady(pod)) return undefined;
+
+  const stopped = statusesOf(pod)
+    .map(({ state }) => state?.waiting ?? state?.terminated)
+    .find((state) => state?.reason && !['ContainerCreating', 'PodInitializing', 'Completed'].includes(state.reason));
+  const scheduled = findCondition(status?.conditions, 'PodScheduled');
+  const unscheduled = scheduled?.status === 'False' ? scheduled : undefined;
+  if (!stopped && !unscheduled && !hasFailed(pod) && isStarting(pod, now)) return undefined;
+
+  const ready = findCondition(status?.conditions, 'Ready');
+  return {
+    reason:
+      oneWord(stopped?.reason ?? unscheduled?.reason ?? status?.reason) ?? (hasFailed(pod) ? 'Failed' : 'NotReady'),
+    message: stopped?.message ?? unscheduled?.message ?? status?.message ?? ready?.message ?? '',
+    since: timeOf(ready?.lastTransitionTime) || createdAt(pod),
+  };
+}
+
+function whyUnscheduled(pod: Pod, facts: ObjectFacts): string {
+  const { volumes = [], tolerations, schedulingGates } = pod.spec;
+  if (schedulingGates?.length) return 'a scheduling gate holds it back';
+  const missing = volumes
+    .flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [])
+    .find(
+      (name) =>
+        facts.isKnown(persistentvolumeclaims) && !facts.get(persistentvolumeclaims, pod.metadata.namespace, name),
+    );
+  if (missing !== undefined) return `its claim ${isName(missing) ? `${missing} ` : ''}does not exist`;
+  if (!facts.isKnown(nodes)) return 'no node can take it';
+
+  const matching = facts.list(nodes).filter((node) => nodeMatchesPod(pod, node));
+  if (matching.length === 0) return 'no node matches its node selector or affinity';
+  const open = matching.filter((node) => isNodeReady(node) && !node.spec?.unschedulable);
+  if (open.length === 0) return 'every node that suits it is cordoned or not ready';
+  if (open.every((node) => untoleratedTaint(node.spec?.taints, tolerations, repellingEffects)))
+    return 'every node that suits it has a taint that it does not tolerate';
+  return 'no node has room for its requests, or else its volumes, host ports or pod affinity rule the nodes out';
+}
+
+/** `ImageNotFound` becomes `image not found`. */
+const inWords = (reason: string): string => reason.replace(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
+
+export function podCause(pod: Pod, { reason }: Trouble, facts: ObjectFacts): string {
+  const { nodeName = '', containers, initContainers = [] } = pod.spec;
+  if (nodeName === '') return reason === 'Terminating' ? 'a finalizer holds the pod' : whyUnscheduled(pod, facts);
+  const node = facts.get(nodes, undefined, nodeName);
+  if (node && !isNodeReady(node)) return `its node ${nodeName} is down or not ready`;
+  if (reason === 'Terminating') return `the pod has not ended on node ${nodeName}, although its grace period is over`;
+
+  const diagnosis = pod.status?.conditions?.find(
+    (one) => isDiagnosis(one) && one.status === 'True' && oneWord(one.reason),
+  );
+  if (diagnosis) return `${inWords(diagnosis.type.split('/')[1]!)}: ${inWords(diagnosis.reason!)}`;
+  if (pod.status?.reason) return `node ${nodeName} has ended the pod: ${inWords(oneWord(pod.status.reason) ?? reason)}`;
+
+  for (const { name } of [...initContainers, ...containers]) {
+    const { ready, state, lastState } = statusesOf(pod).find((one) => one.name === name) ?? {};
+    const run = state?.terminated ?? lastState?.terminated;
+    if (ready || (state?.terminated?.exitCode === 0 && initContainers.some((one) => one.name === name))) continue;
+    if (run?.reason === 'OOMKilled') return `container ${name} was killed for lack of memory`;
+    if (run && (!state?.waiting || state.waiting.reason === 'CrashLoopBackOff'))
+      return `container ${name} has ended with exit code ${run.exitCode}`;
+    if (state?.running) return `container ${name} runs, but has not finished starting, or fails its readiness probe`;
+    if (state?.waiting) return `container ${name} does not start: ${inWords(oneWord(state.waiting.reason) ?? reason)}`;
+  }
+  return `node ${nodeName} has not started it, or one of its readiness gates is not true`;
+}

@@ -1,0 +1,76 @@
+// The problems of the store and the API.
+import type { StatusResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { ofEveryServer } from '../cluster-components.ts';
+import { type Problem, runStatus } from '../problem.ts';
+import type { ServerFacts, ServerRule } from '../rule.ts';
+import { lostNodesOf } from './nodes.ts';
+import { pluginDifferences } from './plugin-differences.ts';
+
+export const noQuorumHint =
+  'start the other servers; if a majority is lost for good, stop balsad on this one and run balsad --cluster-reset';
+
+export const lacksQuorum = ({ store, members }: StatusResponse): boolean =>
+  store?.leaderId === 0n && !store.isExternal && members.length > 1;
+
+/** Compares the servers that answer. One of a release without plug-ins runs none. */
+export const differingPlugins = (reply: StatusResponse, answers: ServerFacts['answers']): string[] =>
+  pluginDifferences(ofEveryServer(reply, answers, (answer) => [{ plugins: answer.plugins?.items ?? [] }]));
+
+export const clusterProblem = (
+  id: string,
+  kind: string,
+  summary: string,
+  cause: string,
+  next = runStatus,
+): Problem => ({
+  id,
+  kind,
+  object: { kind: 'Cluster', name: id },
+  level: 'down',
+  summary,
+  cause,
+  next,
+});
+
+export const storeRule: ServerRule = {
+  name: 'store',
+  judge({ reply, answers }) {
+    const errors = [...(reply.store?.errors ?? []), reply.apiError].filter(Boolean).join('; ');
+    if (!lacksQuorum(reply))
+      return errors ? [clusterProblem('store', 'StoreFails', 'The store or the API fails', errors)] : [];
+
+    const silent = reply.members.filter(({ id }) => !answers.has(id)).map(({ name }) => name);
+    const summary = 'The store has no quorum: pods keep running, but nothing can be changed, and no pod moves';
+    const cause = silent.length > 0 ? `no answer from ${silent.join(', ')}` : errors;
+    return [clusterProblem('quorum', 'NoQuorum', summary, cause, { advice: noQuorumHint })];
+  },
+};
+
+export const readinessRule: ServerRule = {
+  name: 'readyz',
+  judge(facts) {
+    const lost = lostNodesOf(facts);
+    return ofEveryServer(facts.reply, facts.answers, (answer) => answer.failingChecks)
+      .filter(({ server }) => !lost.has(server))
+      .map(({ server, name, reason }) => ({
+        ...clusterProblem(
+          `readyz/${server}/${name}`,
+          'ApiNotReady',
+          `The API of server ${server} is not ready`,
+          `its check ${name} fails`,
+        ),
+        object: { kind: 'Server', name: server },
+        quoted: { log: reason },
+        node: server,
+      }));
+  },
+};
+
+export const pluginRule: ServerRule = {
+  name: 'plugins',
+  judge({ reply, answers }) {
+    const cause = differingPlugins(reply, answers).join('; ');
+    const next = { command: ['balsactl', 'plugin', 'list'] };
+    return cause ? [clusterProblem('plugins', 'PluginsDiffer', 'Plugins differ between the servers', cause, next)] : [];
+  },
+};

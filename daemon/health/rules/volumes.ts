@@ -1,0 +1,83 @@
+// The local-path volumes that are missing, wait for a person, or lack the protection of their second copy.
+import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
+import { awaitedDirectoryOf, operationOf } from '../../local-path/rules/operation.ts';
+import { lacksProtection, replicationHealth, verdictText } from '../../local-path/rules/replication/health.ts';
+import { generationOf, isMissing, localPathOf, type Orphan, orphansOf } from '../../local-path/rules/volume.ts';
+import { askWhy, type Problem, runStatus } from '../problem.ts';
+import type { ObjectRule } from '../rule.ts';
+
+/** Returns the status of a directory that no PersistentVolume points to. */
+export function statusOfOrphan({ node, path, generation }: Orphan, volume: PersistentVolume | undefined): string {
+  const local = volume && localPathOf(volume);
+  if (volume === undefined || local === undefined) return 'Orphaned';
+  if (generation === undefined || local.node === node) return local.path === path ? 'Split' : 'Orphaned';
+  const isIncoming = operationOf(volume)?.target.node === node;
+  return isIncoming ? 'Incoming' : generation < generationOf(volume) ? 'Superseded' : 'Diverged';
+}
+
+export const divergedCause = (node: string): string =>
+  `node ${node} has a copy that may be newer, from a move or restore that the cluster does not remember`;
+export const divergedAdvice = (volume: string, node: string): string =>
+  `Use it: balsactl volume accept ${volume} --node ${node}. Or delete it: balsactl volume remove ${volume} --node ${node}`;
+
+export function importAdviceFor(volume: PersistentVolume): string | undefined {
+  const from = awaitedDirectoryOf(operationOf(volume));
+  return (
+    from &&
+    `it waits for the files in ${from.path} on the old node ${from.node}. Run there as root: balsactl migrate volumes. Or start it empty: balsactl volume accept ${volume.metadata.name}`
+  );
+}
+
+export function volumeProblem(
+  { metadata: { name = '' }, spec: { claimRef } }: PersistentVolume,
+  kind: string,
+  cause: string,
+): Problem {
+  const { name: claim, namespace } = claimRef ?? {};
+  const object =
+    claim && namespace ? { kind: 'PersistentVolumeClaim', name: claim, namespace } : { kind: 'PersistentVolume', name };
+  const summary = `The volume ${object.namespace ? `of ${namespace}/${claim}` : name} needs attention`;
+  return { id: `volume/${name}`, kind, object, level: 'down', summary, cause, next: askWhy(object), namespace };
+}
+
+/** A lost node's message stands only for a volume that goes on without a user. */
+export const volumeRule: ObjectRule<PersistentVolume> = {
+  name: 'volumes',
+  judges: persistentvolumes,
+  reads: [nodes],
+  prepare: (facts) => (volume) => {
+    const health = replicationHealth(volume, (name) => facts.get(nodes, undefined, name) ?? null);
+    if (health && lacksProtection(health) && health.state !== 'Syncing') {
+      const { state, next: advice, needsDecision } = health;
+      const problem = volumeProblem(volume, `Volume${state}`, `it ${verdictText(health)}`);
+      const mayFollowLostNode = state !== 'Waiting' && !needsDecision;
+      return [{ ...problem, next: advice ? { advice } : runStatus, needsDecision, mayFollowLostNode }];
+    }
+
+    const operation = operationOf(volume);
+    const advice = importAdviceFor(volume);
+    if (advice)
+      return [{ ...volumeProblem(volume, 'VolumeAwaitsImport', 'its files are not imported yet'), next: { advice } }];
+    if (operation?.isRecovery) {
+      const cause = `it is being restored on node ${operation.target.node}`;
+      return [{ ...volumeProblem(volume, 'VolumeRecovering', cause), mayFollowLostNode: true }];
+    }
+    return isMissing(volume)
+      ? [volumeProblem(volume, 'VolumeMissing', `node ${localPathOf(volume)?.node} does not find its data`)]
+      : [];
+  },
+};
+
+export const divergedCopyRule: ObjectRule<Node> = {
+  name: 'diverged-copies',
+  judges: nodes,
+  reads: [persistentvolumes],
+  prepare: (facts) => (node) =>
+    orphansOf(node).flatMap((copy) => {
+      const volume = facts.get(persistentvolumes, undefined, copy.volume);
+      if (volume === undefined || statusOfOrphan(copy, volume) !== 'Diverged') return [];
+      const problem = volumeProblem(volume, 'VolumeDiverged', divergedCause(copy.node));
+      return { ...problem, next: { advice: divergedAdvice(copy.volume, copy.node) }, node: copy.node };
+    }),
+};
