@@ -119,6 +119,13 @@ t.test('a failed request is a warning at least', async (t) => {
   t.strictSame(idsFor({ status: 302 }), []);
 });
 
+t.test('a 504 leads to the setting that waits longer', async (t) => {
+  const facts = thoroughFacts({}, { attempt: () => ({ status: 504 }), skip() {} });
+  const visit = { addresses: ['192.0.2.1'], port: 80, tls: false, path: '/' };
+  t.match(checkVisit(object('Ingress', 'web', {}), visit, facts), [{ next: /proxy-read-timeout/ }]);
+  t.match(checkVisit(object('HTTPRoute', 'web', {}), visit, facts), [{ next: /the rule's timeouts/ }]);
+});
+
 t.test("an egress policy must allow the API's endpoint, not its Service", async (t) => {
   const api = service('kubernetes', '10.96.0.1', 443);
   const allowing = (cidr, port, server = '192.0.2.2') => {

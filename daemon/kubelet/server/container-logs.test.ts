@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import t from 'tap';
-import { parseLogOptions, readContainerLog } from './container-logs.ts';
+import { HollowRuntime } from '../hollow/hollow-runtime.ts';
+import { mayStillWrite, parseLogOptions, readContainerLog } from './container-logs.ts';
 import { parseLogLine, readLogTail } from './cri-log.ts';
 
 const root = t.testdir();
@@ -165,4 +166,9 @@ t.test('a follower that is several rotations behind gets each line that is on th
     }
     t.equal(text, 'a\nb\nc\nd\n');
   }
+});
+
+t.test('a runtime that restarts does not end a followed log, and a container that is gone does', async (t) => {
+  t.equal(await mayStillWrite({ containerStatus: () => Promise.reject(new Error('connection refused')) }, 'a'), true);
+  t.equal(await mayStillWrite(new HollowRuntime({ images: [] }), 'gone'), false);
 });

@@ -1,4 +1,7 @@
+import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { isRuntimeError } from '../../host/runtime-error.ts';
 import { readLogLines } from '../log-files.ts';
+import type { ContainerRuntime } from '../runtime.ts';
 import { type LogLine, parseLogLine } from './cri-log.ts';
 
 export interface LogOptions {
@@ -62,6 +65,13 @@ function render({ timestamp, text, partial }: LogLine, options: LogOptions, cont
   if (!partial) chunks.push(Buffer.from('\n'));
   return Buffer.concat(chunks);
 }
+
+/** A container goes on running while its runtime restarts, so only the runtime's answer ends a followed log. */
+export const mayStillWrite = (runtime: Pick<ContainerRuntime, 'containerStatus'>, id: string): Promise<boolean> =>
+  runtime.containerStatus(id).then(
+    ({ state }) => state === ContainerState.CONTAINER_RUNNING,
+    (error: unknown) => !isRuntimeError(error, 'NotFound'),
+  );
 
 /**
  * The text of a container's log with its rotated files, chunk by chunk. With `follow` it goes on until the container

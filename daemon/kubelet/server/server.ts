@@ -25,7 +25,7 @@ import { usageRecorder } from '../node/usage-history.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { AccessControl, urlOf } from './access.ts';
 import { cadvisorMetrics } from './cadvisor-metrics.ts';
-import { parseLogOptions, readContainerLog } from './container-logs.ts';
+import { mayStillWrite, parseLogOptions, readContainerLog } from './container-logs.ts';
 import { DirectorySizes } from './directory-sizes.ts';
 import { HttpError } from './http-error.ts';
 import { handleImageSource, handleImages } from './images.ts';
@@ -38,7 +38,6 @@ import { sendSystemLog } from './system-logs.ts';
 import type { VolumeJobsRoute } from './volume-jobs-route.ts';
 import { directoryStats } from './volume-stats.ts';
 
-const runningState = 1;
 const systemLogs = '/var/log';
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -98,12 +97,6 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   }
   const id = loggedContainer(context, pod, container, previous);
   const { logPath } = await context.runtime.containerStatus(id);
-  // A container goes on running while its runtime restarts.
-  const isRunning = (): Promise<boolean> =>
-    context.runtime.containerStatus(id).then(
-      ({ state }) => state === runningState,
-      (error: unknown) => !isRuntimeError(error, 'NotFound'),
-    );
   await requireLog(logPath).catch((error: NodeJS.ErrnoException) => {
     const advice = context.runtimeName === 'docker' ? "; Docker's log-driver must be json-file" : '';
     if (error.code === 'ENOENT')
@@ -115,7 +108,7 @@ async function sendLogs({ context, workers }: ServerOptions, url: URL, response:
   response.on('close', () => gone.abort());
   // The headers must not wait for the first line: the API server ends a request whose response has not begun in time.
   response.writeHead(200, { 'Content-Type': 'text/plain', 'Transfer-Encoding': 'chunked' }).flushHeaders();
-  for await (const chunk of readContainerLog(logPath, options, isRunning, gone.signal))
+  for await (const chunk of readContainerLog(logPath, options, () => mayStillWrite(context.runtime, id), gone.signal))
     if (!response.write(chunk)) await drained(response);
   response.end();
 }

@@ -10,6 +10,7 @@ import { connect } from '../../../ctl/client/connection.ts';
 import { explainFailure } from '../../../ctl/command-line/exit-codes.ts';
 import { withKubectlForms } from '../../../ctl/commands/kubectl-forms.ts';
 import { globalFlags, sharedCommands } from '../../../ctl/commands/kubectl-table.ts';
+import { podsOfWorkload } from '../../../ctl/commands/logs-of-workloads.ts';
 import { choosePod } from '../../../ctl/objects/pod-choice.ts';
 import { program } from '../../../ctl/program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
@@ -238,6 +239,20 @@ t.test("a workload's logs end with the run that matters, and stderr names it", a
     out: /^\[nightly-2-\w+\/main\] done\n$/,
     err: 'An earlier Job has failed: balsactl logs job/nightly-1 -n default',
   });
+
+  const client = connect({});
+  t.teardown(() => client.close());
+  const { isOfLaterJob, later } = await podsOfWorkload(client, 'cronjob/nightly', '');
+  const kept = (job: string, year: number) => ({ controller: `Job/${job}`, finishedAt: `${year}-01-01T00:00:00Z` });
+  t.strictSame(
+    [kept('nightly-3', 2999), kept('nightly-0', 2000), kept('nightly-2', 2999)].map(isOfLaterJob),
+    [true, false, false],
+    'a later Job that has failed and was deleted is preferred',
+  );
+  await runJob('nightly-3', jobSpec({}), 'Complete');
+  const [next] = await cluster.get('pods', { labelSelector: `${later.labelSelector}=nightly-3` });
+  const stranger = { metadata: { ownerReferences: [{ uid: 'other', controller: true }] } };
+  t.strictSame(await Promise.all([next, failed, stranger].map(later.includes)), [true, false, false], 'for --follow');
 
   await cluster.apply(workload('rolled', { output: 'old' }));
   await cluster.waitFor('deployment/rolled', 'Available');
