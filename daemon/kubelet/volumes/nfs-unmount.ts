@@ -52,7 +52,7 @@ export async function silentShareAdvice(directory: string, signal?: AbortSignal)
     if (!(await isResponding(path, { signal })))
       return (
         "The pod's NFS server does not respond, and a process cannot end before its writes are stored. Bring the server back. " +
-        `If it is gone for good, give up this node's unsaved writes to that share: on the node, run umount --force --no-canonicalize --internal-only ${path}`
+        `If it is gone for good, discard the unsaved writes of all pods on this node to that share. The command may not return for minutes; repeat it if the share is busy. On the node, run umount --force --no-canonicalize --internal-only ${path}`
       );
   return undefined;
 }

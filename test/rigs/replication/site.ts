@@ -9,7 +9,7 @@ import type { Scope } from '../../bench/common/clean-up.ts';
 import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
 import { joinFlags } from '../../harness/cluster.ts';
 import { sh } from '../../harness/commands.ts';
-import { umlImage } from '../../harness/machines/uml-image.ts';
+import { type Image, umlImage } from '../../harness/machines/uml-image.ts';
 import { umlKernel } from '../../harness/machines/uml-kernel.ts';
 import type { Switch } from '../../harness/namespace.ts';
 import { programsIn, type TestNode } from '../../harness/test-node.ts';
@@ -28,6 +28,8 @@ export interface SiteOptions {
   readonly hasThreeServers: boolean;
   /** Whether the machines are `SystemdMachine`s, which are slower. */
   readonly hasSystemd?: boolean;
+  /** Replaces the disk of the machines. */
+  readonly image?: Image;
   readonly timeoutMs: number;
 }
 
@@ -70,7 +72,7 @@ export class Site {
     this.server = testbed.host('server');
     symlinkSync(join(options.logs, 'server.log'), this.server.log);
     this.machines = Array.from({ length: options.machines }, (_, index) => {
-      const machine = new Machine(`m${index + 1}`, { ...options, wires: this.wires, share: this.share });
+      const machine = new Machine(`m${index + 1}`, { ...options, wires: this.wires, share: this.share }, options.image);
       scope.teardown(() => machine.destroy());
       return machine;
     });

@@ -9,9 +9,9 @@ const maskedUnits = `apparmor e2scrub_reap ldconfig kmod-static-nodes systemd-bi
   systemd-sysusers systemd-timesyncd systemd-udev-trigger systemd-update-utmp systemd-update-utmp-runlevel ifupdown-pre
   drbd proc-sys-fs-binfmt_misc.automount sys-fs-fuse-connections.mount dev-mqueue.mount`;
 
-export const systemdImage = (): Image =>
+export const systemdImage = (packages: readonly string[] = ['drbd-utils', 'xfsprogs', 'socat', 'python3']): Image =>
   umlImage({
-    packages: ['drbd-utils', 'xfsprogs', 'socat', 'python3'],
+    packages,
     customize: `systemctl --quiet mask ${maskedUnits.replaceAll('\n', '')}`,
   });
 
@@ -49,8 +49,8 @@ exec /sbin/init --show-status=false`;
 export class SystemdMachine extends StorageMachine {
   readonly #share: string;
 
-  constructor(name: string, options: MachineOptions) {
-    super(name, options, systemdImage(), initScript);
+  constructor(name: string, options: MachineOptions, image = systemdImage()) {
+    super(name, options, image, initScript);
     this.#share = options.share;
   }
 
