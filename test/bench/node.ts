@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { removePodCgroup } from '../../daemon/kubelet/container/cgroups.ts';
+import { containerdStateDir } from '../../daemon/kubelet/containerd.ts';
 import { hasCgroup2, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { findShippedCrun } from '../../daemon/kubelet/shipped-crun.ts';
 import { leaveHybridCgroups } from '../harness/hybrid-cgroups.ts';
@@ -17,12 +18,14 @@ import { sized } from './common/size.ts';
 import { shieldHost, Testbed } from './common/testbed.ts';
 import { processesOf, totalCpuSeconds, usageOver } from './common/usage.ts';
 import { baseline, baselinePrograms } from './node/baseline.ts';
-import { createCgroupRoot, startKubernetesNode } from './node/kubelet.ts';
+import { measureRemoval } from './node/finished-pods.ts';
+import { createCgroupRoot, ownLayout, startKubernetesNode } from './node/kubelet.ts';
 import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
 
-const options = new Options(['only', 'pods', 'namespaces', 'idle']);
+const options = new Options(['only', 'pods', 'namespaces', 'idle', 'finished']);
 const parts = options.choices('only', ['idle', 'balsa', 'balsa-runc', 'kubelet', 'release']);
 const podCounts = options.counts('pods', sized([1, 30, 110], [2]));
+const finishedPods = options.count('finished', sized(200, 2));
 const namespaces = options.count('namespaces', 10);
 /** A node without pods is left alone for this long, and then measured for as long again. One with pods gets half the time. */
 const idleSeconds = options.count('idle', sized(30, 1));
@@ -120,6 +123,15 @@ async function measurePods(scope: Scope, side: Side): Promise<Map<string, number
   rows.set(`${idle}, % of a core for containerd and its shims`, ofRuntime.percentOfCore);
   rows.set(`${idle}, % of a core for both`, ofAgent.percentOfCore + ofRuntime.percentOfCore);
   rows.set(`${idle}, resident MiB`, ofAgent.mebibytes);
+
+  // Last, so that the memory which these pods leave in use does not count above.
+  await removePods(server.client);
+  const runtimeSocket =
+    side === 'kubelet'
+      ? ownLayout(host).socket
+      : join(containerdStateDir(host.dataDir, host.runDir), 'containerd.sock');
+  const node = { client: server.client, dataDir: host.dataDir, runtimeSocket, uids };
+  for (const row of await measureRemoval(node, finishedPods)) rows.set(...row);
   return rows;
 }
 

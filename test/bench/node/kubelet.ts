@@ -55,7 +55,7 @@ interface RuntimeLayout {
   readonly podCidr: string;
 }
 
-const ownLayout = (host: TestNode): RuntimeLayout => ({
+export const ownLayout = (host: TestNode): RuntimeLayout => ({
   root: join(host.directory, 'containerd'),
   state: join(host.runDir, 'containerd'),
   socket: join(host.runDir, 'containerd.sock'),
