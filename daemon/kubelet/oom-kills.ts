@@ -4,21 +4,26 @@ import { readFileSync } from 'node:fs';
 import { cgroupUsage, findContainerCgroup, findPodCgroup } from './container/cgroup-usage.ts';
 import type { KubeletContext } from './context.ts';
 import { isRunning } from './pods/pod-runtime.ts';
+import type { PodWorker } from './pods/pod-worker.ts';
 import type { PodWorkers } from './pods/pod-workers.ts';
 
 const killsOfHost = (): number => Number(/^oom_kill (\d+)$/m.exec(readFileSync('/proc/vmstat', 'utf8'))?.[1] ?? 0);
 
-/** Returns a check that finds each running container that has lost a process since the last check. Its worker then looks for the cause. */
+/** Returns a check for running containers that have lost a process since the last one. Their workers then look for the cause. */
 export function oomKillReporter(context: KubeletContext, workers: PodWorkers): () => Promise<void> {
-  let ofHost: number | undefined;
+  let ofHost = 0;
   let reported = new Map<string, number>();
+  // The count of a container that an earlier kubelet has started may be months old, so its first reading is only noted.
+  const counted = new WeakSet<PodWorker>();
+  const isUncounted = (worker: PodWorker): boolean =>
+    !worker.state.limits.isNew && !counted.has(worker) && worker.state.runtime.containers.some(isRunning);
 
   return async () => {
     const kills = killsOfHost();
-    if (kills === ofHost) return;
-    const isFirstCheck = ofHost === undefined;
+    const uncounted = new Set(workers.all.filter(isUncounted));
+    for (const worker of uncounted) counted.add(worker);
+    if (kills === 0 || (kills === ofHost && uncounted.size === 0)) return;
     ofHost = kills;
-    if (kills === 0) return;
 
     const counts = new Map<string, number>();
     for (const worker of workers.all) {
@@ -29,9 +34,7 @@ export function oomKillReporter(context: KubeletContext, workers: PodWorkers): (
         const usage = cgroup ? await cgroupUsage(cgroup, context.cgroups) : undefined;
         if (!usage?.processes || usage.oomKills === 0) continue;
         counts.set(status.id, usage.oomKills);
-        if (usage.oomKills === reported.get(status.id)) continue;
-        // The count of a container that an earlier kubelet has started may be months old.
-        if (isFirstCheck && !state.limits.isNew) continue;
+        if (usage.oomKills === reported.get(status.id) || uncounted.has(worker)) continue;
 
         const remedy = usage.memoryLimitBytes > 0 ? 'raise resources.limits.memory' : 'set resources.requests.memory';
         const message = `A process of container ${name} was killed for lack of memory, and the container runs on: ${remedy}`;

@@ -2,7 +2,7 @@ import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Finding } from '../explanation.ts';
 import { withoutSecretValues } from '../secret-values.ts';
-import { findingsOf, firstOf, type Walk } from '../walk.ts';
+import { allOf, findingsOf, firstOf, type Walk } from '../walk.ts';
 import { crashed, logsErrors, restartedLately } from './container-crash.ts';
 import { imagePull } from './container-image.ts';
 import { atLimit, outOfMemory } from './container-limits.ts';
@@ -16,10 +16,7 @@ const checkContainer = firstOf(
   killedByProbe,
   crashed,
   notReady,
-  atLimit,
-  idleProbe,
-  logsErrors,
-  restartedLately,
+  allOf(atLimit, firstOf(idleProbe, logsErrors, restartedLately)),
 );
 
 export function checkContainers(pod: Pod, walk: Walk): Finding[] {

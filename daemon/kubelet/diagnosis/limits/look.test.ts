@@ -88,7 +88,7 @@ const cases: Record<string, [pod: Usage, own: Usage | undefined, run: Partial<Ru
   "an earlier run's files, which leave no room to start": [
     { limit: 48, shmem: 46 },
     undefined,
-    { mayLackRoom: true, places: [place('shm', 46, 64)], ...earlier({ ofFiles: 46 * Mi }) },
+    { mayLackRoom: true, places: [place('shm', 46, 64)], ...earlier({ podFiles: 46 * Mi }) },
     /^MemoryHeldByFiles .*\/dev\/shm/,
   ],
   'shared memory segments': [{ limit: 48, shmem: 40 }, undefined, killed, /^MemoryHeldByFiles shared memory/],
@@ -101,8 +101,14 @@ const cases: Record<string, [pod: Usage, own: Usage | undefined, run: Partial<Ru
   'old files in a pod without a limit': [
     { peak: 200, shmem: 100 },
     undefined,
-    { ...killed, places: [place('memory', 100, 999)], ...earlier({ ofFiles: 100 * Mi }) },
+    { ...killed, places: [place('memory', 100, 999)], ...earlier({ podFiles: 100 * Mi }) },
     /^MemoryLimitReached/,
+  ],
+  'files that the run has written slowly, in a pod without a limit': [
+    { peak: 200, shmem: 46 },
+    undefined,
+    { ...killed, places: [place('memory', 46, 999)], ...earlier({ podFiles: 45 * Mi, ownFiles: 45 * Mi }) },
+    /^MemoryHeldByFiles/,
   ],
   'a SIGKILL with room to spare': [{ limit: 48, shmem: 20 }, undefined, { mayLackRoom: true }, undefined],
   'kernel memory of a container that runs on': [

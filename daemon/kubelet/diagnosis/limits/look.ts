@@ -7,16 +7,16 @@ import { diagnoseOpenFiles } from './open-files.ts';
 import { diagnoseTasks, isAtTaskLimit, taskLimitReached } from './processes.ts';
 import { diagnoseSpace, type MeasuredPlace } from './space.ts';
 
-/** The kernel's counters of a pod never fall. Only their rise since the look before tells of this run. */
+/** Only the rise of these since the look before tells of this run. `own` is the container's cgroup, which ends with its run. */
 export interface Counters {
-  readonly ofFiles: number;
-  readonly ooms: number | undefined;
+  readonly podFiles: number;
+  readonly ownFiles: number;
   readonly podRefusals: number;
   readonly ownRefusals: number;
   readonly peakTasks: number;
 }
 
-export const newPodCounters: Counters = { ofFiles: 0, ooms: 0, podRefusals: 0, ownRefusals: 0, peakTasks: 0 };
+export const newPodCounters: Counters = { podFiles: 0, ownFiles: 0, podRefusals: 0, ownRefusals: 0, peakTasks: 0 };
 
 export interface Run {
   readonly container: Container;
@@ -44,21 +44,19 @@ export interface Look {
 export async function lookAt(run: Run): Promise<Look> {
   const { container, podCgroup, ownCgroup, places, before } = run;
   const pod = await readMemory(podCgroup);
+  const own = ownCgroup && (await readMemory(ownCgroup));
   const podTasks = await readTasks(podCgroup);
   const ownTasks = ownCgroup && (await readTasks(ownCgroup));
   const counters: Counters = {
-    ofFiles: pod.ofFiles,
-    ooms: pod.ooms,
+    podFiles: pod.ofFiles,
+    ownFiles: own?.ofFiles ?? 0,
     podRefusals: podTasks.refusals,
     ownRefusals: ownTasks?.refusals ?? 0,
     peakTasks: podTasks.peak,
   };
   const found = (diagnosis: Diagnosis | undefined, isOfEvent = false): Look => ({ diagnosis, isOfEvent, counters });
 
-  if (run.isOomKilled) {
-    const own = ownCgroup && (await readMemory(ownCgroup));
-    return found(diagnoseOomKill({ container, pod, own, before, places }), true);
-  }
+  if (run.isOomKilled) return found(diagnoseOomKill({ container, pod, own, before, places }), true);
   const noRoom = run.mayLackRoom ? diagnoseNoRoom({ container, pod, own: undefined, before, places }) : undefined;
   if (noRoom !== undefined) return found(noRoom);
 

@@ -12,8 +12,8 @@ export interface MemoryFacts {
   readonly pod: MemoryReading;
   /** The container's cgroup, while the container runs. */
   readonly own: MemoryReading | undefined;
-  /** The pod's cgroup at the look before. Undefined if there was none. */
-  readonly before: Pick<MemoryReading, 'ofFiles' | 'ooms'> | undefined;
+  /** The files in memory at the look before: the pod's, and those charged to this run. Undefined if there was no look. */
+  readonly before: { readonly podFiles: number; readonly ownFiles: number } | undefined;
   readonly places: readonly MeasuredPlace[];
 }
 
@@ -30,9 +30,7 @@ function limitOf({ container, pod }: MemoryFacts): { readonly bytes: number; rea
 function wasBelowLimit(facts: MemoryFacts): boolean {
   const { bytes } = limitOf(facts);
   const { peak } = facts.own ?? facts.pod;
-  const { ooms } = facts.pod;
-  if (bytes === 0) return true;
-  if (ooms !== undefined) return ooms === (facts.before?.ooms ?? 0);
+  if (bytes === 0 || facts.pod.ooms === 0) return true;
   // Earlier runs' files may have brought the pod to its limit, and the container not to its own.
   const hasPodHitLimit = facts.pod.limit > 0 && facts.pod.peak >= 0.9 * facts.pod.limit;
   return peak > 0 && peak < 0.9 * bytes && !hasPodHitLimit;
@@ -46,7 +44,7 @@ function areFilesToBlame(facts: MemoryFacts): boolean {
   const { pod, own, before, places } = facts;
   const notableBytes = limitOf(facts).bytes / 4;
   const mayWrite = places.some((place) => isInMemory(place) && place.isWritten);
-  const written = own?.ofFiles ?? (before && mayWrite ? pod.ofFiles - before.ofFiles : 0);
+  const written = own?.ofFiles ?? (before && mayWrite ? before.ownFiles + pod.ofFiles - before.podFiles : 0);
   const room = pod.limit - heldBytes(pod) + (own ? heldBytes(own) : 0);
   const isSqueezed = pod.limit > 0 && pod.ofFiles >= notableBytes && room <= 3 * notableBytes;
   return written >= notableBytes || isSqueezed;

@@ -126,7 +126,7 @@ async function look(
     podCgroup,
     ownCgroup: own === undefined ? undefined : cgroupAt(own, context.cgroups),
     places: await measure(places, propagatesMounts(state)),
-    before: before && { ...before, ownRefusals: ofThisRun?.counters.ownRefusals ?? 0 },
+    before: ofThisRun?.counters ?? (before && { ...before, ownFiles: 0, ownRefusals: 0 }),
     isOomKilled: hasLostProcess || reason === 'OOMKilled',
     mayLackRoom: exitCode !== undefined && exitCodesWithoutRoom.includes(exitCode),
     repeatsTaskLimit:

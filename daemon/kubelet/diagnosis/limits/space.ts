@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import type { Diagnosis } from '../../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod, Volume } from '../../../apimachinery/types/core-v1.ts';
 import { type FileSystemUsage, fileSystemUsage } from '../../../host/file-system-usage.ts';
-import { mountPoints } from '../../../host/mount-table.ts';
+import { mountOf, mountPoints } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { ifHung, isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { MountedVolume } from '../../volumes/plugin.ts';
@@ -79,7 +79,10 @@ export async function measure(places: readonly Place[], isExposed: boolean): Pro
     const mayHang = place.kind === 'volume' || (place.kind === 'memory' && isExposed);
     const files = mayHang ? isolatedFiles(place.path, { timeoutMs: statfsTimeoutMs }) : undefined;
     const usage = await fileSystemUsage(place.path, files).catch(ifHung(undefined)).catch(ifUnusable);
-    return usage === undefined ? [] : [{ ...place, ...usage }];
+    if (usage === undefined) return [];
+    // A read-only image, such as the root of an immutable host, has no free block.
+    const mount = place.kind === 'volume' && shortageOf(usage) ? await mountOf(place.path) : undefined;
+    return mount?.options.split(',').includes('ro') ? [] : [{ ...place, ...usage }];
   });
   return (await Promise.all(measured)).flat();
 }
