@@ -152,6 +152,7 @@ export class Housekeeping {
       { name: 'space of volumes', everyMs: 60_000, overlaps: true, run: () => space.check() },
       { name: 'unused volumes', everyMs: 15_000, run: () => this.#options.releaseVolumes() },
       { name: 'watches', everyMs: 60_000, simulated: true, run: async () => this.#options.releaseWatches() },
+      { name: 'new images', everyMs: 10_000, run: () => collector.collectIfDiskHasGrown() },
       { name: 'images', everyMs: 300_000, run: async () => void (await collector.collect()) },
     ];
     for (const chore of chores)

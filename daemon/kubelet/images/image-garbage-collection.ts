@@ -14,6 +14,9 @@ export async function diskUsage(path: string): Promise<DiskUsage> {
   return { capacity: bsize * blocks, available: bsize * bavail };
 }
 
+const usedPercent = ({ capacity, available }: DiskUsage): number =>
+  capacity === 0 ? 0 : 100 - Math.floor((available * 100) / capacity);
+
 /** Images that come with the node cannot be pulled again, and older runtimes do not report them as pinned. */
 const isShipped = (name: string): boolean => name.startsWith('balsa.local/');
 
@@ -38,6 +41,7 @@ export class ImageGarbageCollector {
   readonly #hasDiskPressure: () => boolean;
   readonly #logger: Logger;
   readonly #records = new Map<string, ImageRecord>();
+  #lastPercent: number | undefined;
 
   constructor(options: {
     runtime: ContainerRuntime;
@@ -95,7 +99,7 @@ export class ImageGarbageCollector {
   async collect(force = false, now: number = performance.now()): Promise<{ freed: number; wanted: number }> {
     const unused = await this.observe(now);
     const { capacity, available } = await this.#usage();
-    const percent = capacity === 0 ? 0 : 100 - Math.floor((available * 100) / capacity);
+    const percent = usedPercent({ capacity, available });
     const { highThreshold } = this.#policy;
     if (!force && (highThreshold === 100 || percent < highThreshold)) return { freed: 0, wanted: 0 };
     const wanted = force
@@ -104,6 +108,18 @@ export class ImageGarbageCollector {
     const spare = this.#inRemovalOrder(unused, now).filter(({ id }) => !this.#records.get(id)?.isNeeded);
     const freed = await this.#remove(spare, wanted);
     return { freed, wanted: Number.isFinite(wanted) ? wanted : freed };
+  }
+
+  /**
+   * Collects if the disk is fuller than at the last call, and otherwise does not call the runtime.
+   *
+   * An image's age counts from when the collector first saw it. If it looked only every few minutes, a series of rollouts
+   * would fill the disk with images that all seem too young to go, and running pods would be evicted in their place.
+   */
+  async collectIfDiskHasGrown(now: number = performance.now()): Promise<void> {
+    const percent = usedPercent(await this.#usage());
+    if (percent > (this.#lastPercent ?? percent)) await this.collect(false, now);
+    this.#lastPercent = percent;
   }
 
   /**

@@ -219,6 +219,27 @@ t.test('garbage collection takes the image longest unused, and never a pinned or
   t.match(await collector.collect(false, 500_000), { freed: 0 });
 });
 
+t.test('images age from when they fill the disk, and go before an eviction is needed', async (t) => {
+  const runtime = new HollowRuntime({ images: [] });
+  const lists = t.capture(runtime, 'listImages', runtime.listImages);
+  const collector = new ImageGarbageCollector({
+    runtime,
+    usage: async () => ({ capacity: 10_000, available: 4500 - 1000 * runtime.images.size }),
+    pinned: [],
+    policy: settingsOf().imageGc,
+    logger: createLogger('test', 'silent'),
+  });
+  await collector.collectIfDiskHasGrown(0);
+  await collector.collectIfDiskHasGrown(10_000);
+  t.equal(lists().length, 0, 'a disk that does not grow costs no call');
+
+  for (const minute of [1, 2, 3]) {
+    await runtime.pullImage(`app:v${minute}`, undefined, undefined);
+    await collector.collectIfDiskHasGrown(minute * 60_000);
+  }
+  t.strictSame([...runtime.images.keys()], ['app:v2', 'app:v3']);
+});
+
 t.test('garbage collection follows its options, and goes on after an image that cannot be removed', async (t) => {
   const left = async (available: number, ...flags: string[]) => {
     const runtime = new HollowRuntime({ images: ['busy:v1', 'a:v1', 'b:v1', 'c:v1'] });
