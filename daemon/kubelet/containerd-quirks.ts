@@ -15,16 +15,37 @@ export const snapshotterAt = (directory: string): string | undefined =>
 
 export const fifoBytes = 64 * 1024;
 
+const stateDirOf = (runtimeSocket: string): string => join(dirname(runtimeSocket), 'state');
+
+/** Returns the paths of the FIFOs, without their suffix, of a container's execs that have this stream. */
+async function execsWith(stream: 'stdin' | 'stdout', stateDir: string, containerId: string): Promise<string[]> {
+  const io = join(stateDir, 'io.containerd.grpc.v1.cri/containers', containerId, 'io');
+  const suffix = `-${stream}`;
+  const execs: string[] = [];
+  for (const directory of await namesIn(io)) {
+    const fifo = (await namesIn(join(io, directory))).find((name) => name.endsWith(suffix));
+    if (fifo !== undefined) execs.push(join(io, directory, basename(fifo, suffix)));
+  }
+  return execs;
+}
+
+/**
+ * Returns the IDs of a container's execs whose output is still open. Only Balsa's own containerd has these files.
+ * containerd 1.6 to 2.1 at least: no call lists an exec whose command has ended.
+ */
+export async function openExecIds(runtimeSocket: string, containerId: string): Promise<string[]> {
+  const execs = await execsWith('stdout', stateDirOf(runtimeSocket), containerId);
+  // The container's own FIFOs are among them.
+  return execs.map((exec) => basename(exec)).filter((id) => id !== containerId);
+}
+
 /** Returns the paths of the FIFOs, without `-stdin`, of the execs whose command has ended. */
 async function endedExecs(stateDir: string, containerId: string): Promise<string[]> {
-  const io = join(stateDir, 'io.containerd.grpc.v1.cri/containers', containerId, 'io');
   const bundle = join(stateDir, 'io.containerd.runtime.v2.task/k8s.io', containerId);
   const ended: string[] = [];
-  for (const directory of await namesIn(io)) {
-    const id = (await namesIn(join(io, directory))).find((name) => name.endsWith('-stdin'))?.replace(/-stdin$/, '');
-    if (id === undefined) continue;
-    const pid = Number(await readFile(join(bundle, `${id}.pid`), 'utf8').catch(ifMissing('')));
-    if (pid > 0 && !isRunning(pid)) ended.push(join(io, directory, id));
+  for (const exec of await execsWith('stdin', stateDir, containerId)) {
+    const pid = Number(await readFile(join(bundle, `${basename(exec)}.pid`), 'utf8').catch(ifMissing('')));
+    if (pid > 0 && !isRunning(pid)) ended.push(exec);
   }
   return ended;
 }
@@ -60,7 +81,7 @@ async function discardStdin(exec: string): Promise<void> {
 export function unreadStdinDiscarder(runtimeSocket: string, containerId: string): () => Promise<void> {
   let endedBefore: string[] = [];
   return async () => {
-    const ended = await endedExecs(join(dirname(runtimeSocket), 'state'), containerId);
+    const ended = await endedExecs(stateDirOf(runtimeSocket), containerId);
     // A short command can end before the shim has opened its FIFOs.
     for (const exec of ended) if (endedBefore.includes(exec)) await discardStdin(exec).catch(ifMissing(undefined));
     endedBefore = ended;

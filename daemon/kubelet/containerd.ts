@@ -40,6 +40,7 @@ import { usersHostsDirectories } from './registries/private-registry.ts';
 import { loadProfileForStackedLabels } from './security-modules/apparmor-profile.ts';
 import { labelShippedContainerd } from './security-modules/selinux-host.ts';
 import { endStuckShims, silentShims } from './shims/before-containerd-starts.ts';
+import { exitCodesDirectory, savingExitCodes } from './shims/exit-codes.ts';
 import { leaveLauncher } from './shipped-crun.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
@@ -301,7 +302,9 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
       const outdated = await launch(hasChanged);
       lesserProblem = (await reportUnknownKeys({ program, configFile, base, dropIns, logger })) ?? outdated;
     };
-    problem = (await startWithDropIns(directory, launchWith, logger)) ?? lesserProblem;
+    const exitCodes = { socket, directory: exitCodesDirectory(options.dataDir), logger };
+    problem =
+      (await savingExitCodes(exitCodes, () => startWithDropIns(directory, launchWith, logger))) ?? lesserProblem;
   };
   await Promise.all([shareNetnsDirectory(options), prepareSecurityModules(options)]);
   await configure(adoptOrStart);

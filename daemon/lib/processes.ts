@@ -24,6 +24,8 @@ export interface ProcessStat {
   /** One letter, as `ps` shows it. */
   readonly state: string;
   readonly parent: number;
+  /** The pid of the process that has started the session. */
+  readonly session: number;
   /** Differs between two processes that had the same pid. */
   readonly startTime: string;
 }
@@ -31,8 +33,8 @@ export interface ProcessStat {
 function parseStat(text: string): ProcessStat | undefined {
   // The fields follow the program's name, which may hold any character.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  const [state, parent, startTime] = [fields[0], fields[1], fields[19]];
-  return state && startTime ? { state, parent: Number(parent), startTime } : undefined;
+  const [state, parent, session, startTime] = [fields[0], fields[1], fields[3], fields[19]];
+  return state && startTime ? { state, parent: Number(parent), session: Number(session), startTime } : undefined;
 }
 
 /** Undefined for a process that has ended and been collected. */

@@ -22,9 +22,11 @@ import {
 } from '../images/local-images.ts';
 import { sparingUsersImages } from '../images/shared-images.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
+import { killingProbeChildren } from '../probes/kill-children.ts';
 import type { CgroupDriver, ContainerRuntime } from '../runtime.ts';
 import { checkRuntime } from '../runtime-check.ts';
 import { isContainerd2, traitsOf } from '../runtime-traits.ts';
+import { exitCodesDirectory, removeOldExitCodes, withSavedExitCodes } from '../shims/exit-codes.ts';
 import { shimsOfContainerd, withSharedShims } from '../shims/shim-groups.ts';
 import { ShimWatch } from '../shims/shim-watch.ts';
 import { keepingAddresses } from './offline.ts';
@@ -151,6 +153,11 @@ export async function openRuntime(
   if (root && options.sharesShims && isContainerd2(version))
     adapted = withSharedShims(adapted, shimsOfContainerd(socket), systemClock);
   if (root) {
+    const exitCodes = exitCodesDirectory(options.dataDir);
+    await removeOldExitCodes(cri, exitCodes).catch((err: unknown) =>
+      logger.warn({ err }, 'cannot remove old exit codes'),
+    );
+    adapted = killingProbeChildren(withSavedExitCodes(adapted, exitCodes), { socket, cgroups, logger });
     const shims = new ShimWatch({ runtime: adapted, socket, cgroups, events, logger });
     onStop(() => shims.stop());
     adapted = shims.runtime;

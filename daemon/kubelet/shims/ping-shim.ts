@@ -3,23 +3,10 @@ import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { within } from '../../lib/bounded-wait.ts';
 import type { Shim } from './shim-process.ts';
+import { requestFrame } from './ttrpc.ts';
 
 /** `no-socket`: nothing listens at the shim's address. `failed` says nothing about the shim. */
 export type PingResult = 'answered' | 'no-socket' | 'failed';
-
-/** A protobuf field with a string of less than 128 bytes. */
-const stringField = (number: number, text: string): Buffer =>
-  Buffer.concat([Buffer.of((number << 3) | 2, text.length), Buffer.from(text)]);
-
-/** `Connect` changes nothing, but needs the lock that all other calls need. containerd makes the same call when it starts. */
-function connectRequest({ version }: Shim): Buffer {
-  const request = Buffer.concat([stringField(1, `containerd.task.v${version}.Task`), stringField(2, 'Connect')]);
-  const header = Buffer.alloc(10);
-  header.writeUInt32BE(request.length, 0);
-  header.writeUInt32BE(1, 4); // The stream.
-  header.writeUInt8(1, 8); // The type: a request.
-  return Buffer.concat([header, request]);
-}
 
 /** Waits for as long as the shim takes, unless `signal` is aborted. Never rejects. */
 export function pingShim(shim: Shim, signal: AbortSignal): Promise<PingResult> {
@@ -33,7 +20,8 @@ export function pingShim(shim: Shim, signal: AbortSignal): Promise<PingResult> {
       resolve('answered');
       socket.destroy();
     });
-    socket.write(connectRequest(shim));
+    // `Connect` changes nothing, but needs the lock that all other calls need. containerd makes the same call when it starts.
+    socket.write(requestFrame(shim, 'Connect'));
   });
 }
 

@@ -14,14 +14,17 @@ import {
   threadStatesOf,
 } from '../../lib/processes.ts';
 
-export interface Shim {
-  readonly pid: number;
-  /** Tells the shim from a later process with the same pid. */
-  readonly startTime: string;
+export interface ShimEndpoint {
   /** The path of its socket. */
   readonly address: string;
   /** The version of the task API that it serves. */
   readonly version: number;
+}
+
+export interface Shim extends ShimEndpoint {
+  readonly pid: number;
+  /** Tells the shim from a later process with the same pid. */
+  readonly startTime: string;
 }
 
 /** The directory with a bundle for each sandbox and container of the containerd behind `socket`. */
@@ -59,6 +62,14 @@ export function initProcessOf(socket: string, id: string): number | undefined {
   return statOf(pid)?.state === 'Z' || cgroupsOf(pid).includes(id) ? pid : undefined;
 }
 
+/** Returns where the shim of a sandbox or container is called, also after its processes have ended. */
+export function endpointOf(socket: string, id: string): ShimEndpoint | undefined {
+  const bootstrap = JSON.parse(readBundleFile(socket, id, 'bootstrap.json') || '{}') as Partial<ShimEndpoint>;
+  const { address = readBundleFile(socket, id, 'address'), version = 2 } = bootstrap;
+  const path = /^unix:\/\/(\/.*)/.exec(address)?.[1];
+  return path === undefined ? undefined : { address: path, version };
+}
+
 /** Returns the shim that runs a sandbox or container of the containerd behind `socket`. */
 export function shimOf(socket: string, id: string): Shim | undefined {
   const init = initProcessOf(socket, id);
@@ -71,10 +82,8 @@ export function shimOf(socket: string, id: string): Shim | undefined {
     basename(words[0] ?? '') === 'containerd-shim-runc-v2' && words[words.indexOf('-address') + 1] === socket;
   if (!isOurs || startTime === undefined) return undefined;
 
-  const bootstrap = JSON.parse(readBundleFile(socket, id, 'bootstrap.json') || '{}') as Partial<Shim>;
-  const { address = readBundleFile(socket, id, 'address'), version = 2 } = bootstrap;
-  const path = /^unix:\/\/(\/.*)/.exec(address)?.[1];
-  return path === undefined ? undefined : { pid, startTime, address: path, version };
+  const endpoint = endpointOf(socket, id);
+  return endpoint && { pid, startTime, ...endpoint };
 }
 
 export const isSameShim = (a: Shim, b: Shim): boolean => a.pid === b.pid && a.startTime === b.startTime;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
 import { findStrayShims } from '../../../daemon/kubelet/stray-shims.ts';
+import { isRunning, killProcesses } from '../../../daemon/lib/processes.ts';
 import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { mountShare } from '../../harness/share.ts';
@@ -140,6 +141,57 @@ if (inPrivateNetwork(t, import.meta.url))
       t.equal(await journalOf('other/stranger', 3), 'start stop start', 'the old process has ended first');
       await hasEvent('other/stranger', 'ShimDied', stranger.shim);
       t.strictSame(await running('default/neighbour'), neighbour);
+    });
+
+    await t.test('a container that exits while containerd restarts keeps its exit code', async (t) => {
+      const exiting = (code) => ({ command: ['sh', '-c', `trap 'exit ${code}' USR1; echo up; sleep 1000 & wait`] });
+      const ownShim = { resources: { limits: { cpu: '99m' } } };
+      const once = { restartPolicy: 'Never' };
+      const pods = {
+        'default/succeeds': { container: exiting(0), spec: once },
+        'default/restarts': { container: exiting(3) },
+        'default/fails': { container: { ...exiting(7), ...ownShim }, spec: once },
+      };
+      const started = await Promise.all(Object.entries(pods).map(([pod, options]) => start(pod, options)));
+      t.strictSame(
+        started.map(({ shim }) => shim === first.shim),
+        [true, true, false],
+      );
+      for (const pod of Object.keys(pods)) await eventually(`${pod} has set its trap`, () => kubectl(pod, 'logs'));
+
+      // A stopped balsad cannot start containerd again before the containers have exited.
+      process.kill(node.pid, 'SIGSTOP');
+      try {
+        await killProcesses([Number(readFileSync(join(stateDir, 'containerd.pid'), 'utf8'))]);
+        for (const { pid } of started) process.kill(pid, 'SIGUSR1');
+        await eventually('they have exited', () => !started.some(({ pid }) => isRunning(pid)));
+      } finally {
+        process.kill(node.pid, 'SIGCONT');
+      }
+
+      const endOf = (pod) => eventually(`${pod} has ended`, async () => (await statusOf(pod)).state.terminated);
+      t.has(await endOf('default/succeeds'), { exitCode: 0, reason: 'Completed' });
+      t.has(await endOf('default/fails'), { exitCode: 7, reason: 'Error' });
+      await running('default/restarts', 1);
+      t.equal((await statusOf('default/restarts')).lastState.terminated.exitCode, 3);
+      t.strictSame(await running('default/neighbour'), neighbour);
+      await eventually('the shim of the ended pod is gone', () => !isRunning(started[2].shim));
+    });
+
+    await t.test('an exec probe that times out leaves no child, and spares those of others', async (t) => {
+      const probe = 'sleep 1001 & echo $! >>/tmp/children; wait';
+      const container = {
+        // The first process collects the orphans.
+        command: ['sh', '-c', 'sleep 1000 & wait'],
+        lifecycle: { postStart: { exec: { command: ['sh', '-c', 'sleep 1002 >/dev/null 2>&1 &'] } } },
+        readinessProbe: { exec: { command: ['sh', '-c', probe] }, periodSeconds: 1 },
+      };
+      await start('default/probed', { container });
+      const run = (script) => kubectl('default/probed', 'exec', '--', 'sh', '-c', script);
+      await eventually('a second probe has begun', async () => Number(await run('wc -l </tmp/children')) >= 2);
+      t.equal(await run('cat /proc/$(head -n 1 /tmp/children)/cmdline 2>/dev/null; true'), '');
+      t.match(await run('ps'), /sleep 1002/);
+      await remove('default/probed');
     });
 
     await t.test('after a restart, running pods stay and new ones get a new shim', async (t) => {
