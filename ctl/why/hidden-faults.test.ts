@@ -95,7 +95,7 @@ t.test('a workload that status calls unhealthy is not healthy', async (t) => {
   const job = (seconds) =>
     object('Job', 'a', { apiVersion: 'batch/v1', spec: {} }, { creationTimestamp: ago(seconds) });
   const controller = object('ReplicationController', 'a', { spec: { selector: { app: 'a' } } });
-  for (const one of [job(60), controller]) t.match(answer(one, { pods: [] }), /has warnings.*it has 0 of 1 pods\n/s);
+  for (const one of [job(60), controller]) t.match(answer(one, { pods: [] }), /needs attention.*it has 0 of 1 pods\n/s);
   t.match(answer(job(1), { pods: [] }), /is healthy/);
   const pod = podWith();
   Object.assign(pod.metadata, { labels: { app: 'a' }, ownerReferences: [{ uid: 'a', controller: true }] });

@@ -2,11 +2,13 @@ import { componentsCondition } from '../../../daemon/apimachinery/balsa/componen
 import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
 import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
+import { controlPlaneLabel } from '../../../daemon/apimachinery/node-roles.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/policy-v1.ts';
 import { poddisruptionbudgets, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems, readinessWord } from '../../../daemon/health/rules/node-conditions.ts';
+import { isMissed, isOffOnPurpose, isOutOfService } from '../../../daemon/health/rules/workloads.ts';
 import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';
@@ -87,13 +89,16 @@ const problems: Check<Node> = (node, walk) => {
   const { facts, start } = walk;
   const name = node.metadata.name ?? '';
   const bound = node === start ? facts.list(pods, { nodeName: name, quiet: true }) : undefined;
+  // The store misses a server, even a drained one.
+  const isAgent = node.metadata.labels?.[controlPlaneLabel] === undefined;
+  const isIntended = isAgent && isOutOfService(node) && isOffOnPurpose(node, bound?.filter(isMissed));
   return nodeProblems(node, bound)
     .filter(({ type, message }) => type !== componentsCondition && !isFailingDisk(type, message))
     .map((problem) => {
       const { type, isFault, message, since } = problem;
       const finding: Finding = {
         id: 'NodeProblem',
-        severity: isFault ? 'fault' : 'note',
+        severity: isFault && !isIntended ? 'fault' : 'note',
         summary: `the node has the ${type.includes('/') ? 'taint' : 'condition'} ${type}`,
         evidence: [since ? `for ${age(since, facts)}${message && `: ${message}`}` : message],
         ...own(words, type)?.(node),

@@ -214,7 +214,7 @@ export function checkHealth(object: KubernetesObject, found: readonly Finding[],
   const summary = owned && troubleOf(object, owned, walk.facts.now)?.message;
   const command = commandFor(object, 'balsactl describe', shortName(object));
   const next = 'check that the controllers run, and read its events';
-  return summary ? [{ ...warning, id: 'CreateFailed', summary, next, command }] : [];
+  return summary ? [{ id: 'CreateFailed', severity: 'fault', summary, next, command }] : [];
 }
 
 export const checkReplicaSet = withProgress(allOf<ReplicaSet>(setCannotCreate, checkPods, throttled));

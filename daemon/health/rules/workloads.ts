@@ -268,16 +268,19 @@ export function placesOfApplications(facts: ObjectFacts): {
   const stranded = new Map([...lost].map((name): [string | undefined, Subject[]] => [name, []]));
   const serving = new Set<string>();
   for (const pod of lost.size > 0 ? facts.list(resources.pods) : []) {
-    if (isPodTerminal(pod) || staysWithNode(pod)) continue;
+    if (!isMissed(pod)) continue;
     if (lost.has(pod.spec.nodeName)) stranded.get(pod.spec.nodeName)!.push(applicationOf(pod, facts));
     else if (isPodReady(pod)) serving.add(subjectText(applicationOf(pod, facts)));
   }
   return { stranded, serving };
 }
 
-/** A node that was drained, or is cordoned and empty, may be switched off. */
-export const isOffOnPurpose = (node: Node, stranded: readonly Subject[] | undefined): boolean =>
-  node.spec?.unschedulable === true && stranded?.length === 0;
+/** Whether the pod is an application's, which misses it when its node goes. */
+export const isMissed = (pod: Pod): boolean => !isPodTerminal(pod) && !staysWithNode(pod);
+
+/** A node that was drained, or is cordoned and empty, may be switched off. `missed` has an entry for each such pod on it. */
+export const isOffOnPurpose = (node: Node, missed: readonly unknown[] | undefined): boolean =>
+  node.spec?.unschedulable === true && missed?.length === 0;
 
 export const podRule: ObjectRule<Pod> = {
   name: 'pods',
