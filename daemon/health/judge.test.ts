@@ -56,6 +56,16 @@ t.test('only a warning of harm is a problem', async (t) => {
   t.equal(problems[0].level, 'will-break');
 });
 
+t.test('a lost node stands only for the components that need it', async (t) => {
+  const rows = [
+    row('a', 'volume-backups/shop/db', 'unhealthy', 'the backup failed', { neededNode: 'c' }),
+    row('a', 'volume-backups/prune', 'unhealthy', 'access is denied'),
+  ];
+  const [, ofClaim, ofPrune] = problemsWith(rows, { silent: 'c' });
+  t.strictSame([ofClaim.mayFollowLostNode, ofClaim.namespace], [true, 'shop']);
+  t.strictSame([ofPrune.mayFollowLostNode, ofPrune.namespace], [false, undefined]);
+});
+
 t.test('a repository that is gone is one problem', async (t) => {
   const rows = ['shop/db', 'repository', 'prune'].map((part) => row('a', `volume-backups/${part}`, 'unhealthy', 'no'));
   t.strictSame(idsOf(problemsWith(rows)), ['component/a/volume-backups/repository']);

@@ -94,6 +94,9 @@ export const componentRule: ServerRule = {
     const warnings = components.filter((one) => one.state === 'running' && (one.kind || isOldWarning(one)));
     return [...causes, ...warnings]
       .filter(({ server }) => !lost.has(server))
-      .map((one) => problemOf(one, servers.has(one.server)));
+      .map((one) => ({
+        ...problemOf(one, servers.has(one.server)),
+        mayFollowLostNode: servers.has(one.server) && lost.has(one.neededNode ?? ''),
+      }));
   },
 };

@@ -37,10 +37,20 @@ export type Report = string | ComponentProblem | undefined;
 
 export const warningOf = (kind: string, cause: string | undefined): Report => cause && { kind, cause };
 
+/** An error whose message quotes a log after Balsa's own words. */
+export class QuotingError extends Error {
+  readonly ownWords: string;
+
+  constructor(ownWords: string, message: string) {
+    super(message);
+    this.ownWords = ownWords;
+  }
+}
+
 /** Only the error of a system call is known to quote nothing: others may hold a program's output, or a webhook's answer. */
 export function failureOf(what: string, error: unknown): ComponentProblem {
-  const isOfSystem = error instanceof Error && 'syscall' in error;
-  return isOfSystem ? { cause: `${what}: ${error.message}` } : { cause: what, quoted: errorMessage(error) };
+  if (error instanceof Error && 'syscall' in error) return { cause: `${what}: ${error.message}` };
+  return { cause: error instanceof QuotingError ? `${what} (${error.ownWords})` : what, quoted: errorMessage(error) };
 }
 
 /** Returns the fields of a status for what a component has reported. */
@@ -60,6 +70,8 @@ export interface ComponentStatus {
   /** Those of its `ComponentProblem`. */
   readonly kind?: string | undefined;
   readonly cause?: string | undefined;
+  /** Another node that its work needs, and whose loss would explain the problem. */
+  readonly neededNode?: string | undefined;
   /** If set, the component is unhealthy only by `advisoryHealth`, or by what its loops, hooks, informers and supervisors report. */
   readonly isAdvisory?: true;
   /** It runs on whichever server leads. */

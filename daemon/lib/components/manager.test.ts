@@ -4,6 +4,8 @@ import t from 'tap';
 import { createLogger } from '../logger.ts';
 import { until } from '../testing/eventually.ts';
 import { guarded } from '../uncaught-errors.ts';
+import { failureOf } from './component.ts';
+import { LastingFailure } from './health-checks.ts';
 import { ComponentManager } from './manager.ts';
 
 const logger = createLogger('test', 'silent');
@@ -202,6 +204,14 @@ t.test('at an exit, a row that hangs is left behind, and the others stop in orde
   log.length = 0;
   await manager.stop((name) => (name === 'stuck' ? 1 : undefined));
   t.same(log, ['-stuck', '-slow', 'waited for', '-store']);
+});
+
+t.test("an error's text is in the message and not in the cause, even if the component repeats it", async (t) => {
+  const start = (_, { logger }) => new LastingFailure(logger).failed(failureOf('cannot work', new Error('hunter2')));
+  const manager = managerOf({ a: { start, health: () => 'cannot work: hunter2' } });
+  await manager.start();
+  t.has(manager.status(), [{ message: 'cannot work: hunter2', cause: 'cannot work' }]);
+  await manager.stop();
 });
 
 t.test('the status has problems and children', async (t) => {

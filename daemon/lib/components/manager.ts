@@ -142,9 +142,11 @@ export class ComponentManager<Parts, Env> {
         const said = report
           ? { ...reported(failure ?? report), message: reported(report).message }
           : lastErrorOf(row, state);
+        // A running component's remark is no problem, and needs no cause.
+        const isRemark = state === 'running' && typeof report === 'string';
         const children = (runs ? component.children?.(value) : undefined) ?? [];
         return [
-          { name, state, restarts, ...said, ...(isAdvisory && { isAdvisory }) },
+          { name, state, restarts, ...(isRemark ? { message: report } : said), ...(isAdvisory && { isAdvisory }) },
           ...children.map((child) => ({ ...child, name: `${name}/${child.name}` })),
         ];
       });

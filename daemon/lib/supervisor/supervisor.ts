@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync, rmSync } from 'node:fs';
 import { type Clock, systemClock } from '../clock.ts';
-import { failureOf, type Report } from '../components/component.ts';
+import { failureOf, QuotingError, type Report } from '../components/component.ts';
 import { addHealthCheck } from '../components/health-checks.ts';
 import { errorMessage } from '../errors.ts';
 import type { Logger } from '../logger.ts';
@@ -131,7 +131,8 @@ export class Supervisor {
         this.#recordPid(previousPid);
       }
       const output = logTail(logFile, maxQuotedBytes, offset).toString().trim();
-      throw new Error(`${name} did not start: ${errorMessage(error)}${output && `; ${logFile} ends with: ${output}`}`);
+      const message = `${name} did not start: ${errorMessage(error)}${output && `; ${logFile} ends with: ${output}`}`;
+      throw new QuotingError(`${name} does not start; see ${logFile}`, message);
     } finally {
       signal.removeEventListener('abort', kill);
     }

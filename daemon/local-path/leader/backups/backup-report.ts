@@ -8,6 +8,7 @@ import { inTurns } from '../../../lib/group-by.ts';
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { otherVolumeReason } from '../../rules/backup-opt-out.ts';
 import { type BackupState, type TaskName, taskNames } from '../../rules/backup-state.ts';
+import { localPathOf } from '../../rules/volume.ts';
 import { contentWarnings } from './backup-contents.ts';
 import { repositoryIsClosed, type Verdict } from './volume-backups.ts';
 
@@ -51,7 +52,7 @@ const row = (name: string, state: ComponentStatus['state'], report: Report): Com
 });
 
 function claimRows({ verdicts, repositoryError }: BackupReport): ComponentStatus[] {
-  const rows = verdicts.flatMap(({ claim, error, overdue }) => {
+  const rows = verdicts.flatMap(({ claim, volume, error, overdue }) => {
     // The repository's error has its own status row, and is not repeated for each volume.
     const failure =
       error === repositoryIsClosed ? (repositoryError ? undefined : 'the repository could not be opened') : error;
@@ -60,7 +61,7 @@ function claimRows({ verdicts, repositoryError }: BackupReport): ComponentStatus
     const report = failure
       ? { cause: 'the backup failed', quoted: [failure, isOverdue].filter(Boolean).join('; ') }
       : overdue && { cause: 'the backup is overdue', quoted: overdue };
-    return report ? [row(keyOf(claim), 'unhealthy', report)] : [];
+    return report ? [{ ...row(keyOf(claim), 'unhealthy', report), neededNode: localPathOf(volume)?.node }] : [];
   });
   const leftOut = rows.length - maxClaimsShown;
   const rest =
