@@ -97,9 +97,9 @@ export class AcmeController {
     inBackground(logger, informers.start());
   }
 
-  /** For `balsactl status`. A certificate that fails is its owner's problem until it is near its end. */
+  /** For `balsactl status`. A certificate that fails is its owner's problem, which a health rule reports near its end. */
   problem(): string | undefined {
-    return this.#loop.problem ?? this.#expiries.problem(this.#options.clock.now());
+    return this.#loop.problem;
   }
 
   async stop(): Promise<void> {

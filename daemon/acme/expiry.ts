@@ -1,19 +1,12 @@
-/** When the certificates end that Ingresses and Gateways ask for, for `balsactl status` and Prometheus. */
+/** When the certificates end that Ingresses and Gateways ask for, for Prometheus. */
 import { Gauge } from 'prom-client';
+import { overdueAt } from '../apimachinery/balsa/certificate-expiry.ts';
 import { splitKey } from '../apimachinery/object-key.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
-import { timeText } from './schedule.ts';
 import { certificateOf, type IssuedCertificate } from './tls-secret.ts';
 
-/** A certificate is near its end with a quarter of its life left, well after its renewal was due, but at most this long before. */
-const maxWarningMs = 21 * 86_400_000;
-const maxNamed = 3;
-
 const running = new Set<Expiries>();
-
-const warningAt = ({ notAfter, lifetimeMs }: IssuedCertificate): number =>
-  notAfter - Math.min(lifetimeMs / 4, maxWarningMs);
 
 const gauges: readonly { name: string; help: string; timeOf(certificate: IssuedCertificate): number }[] = [
   {
@@ -24,7 +17,7 @@ const gauges: readonly { name: string; help: string; timeOf(certificate: IssuedC
   {
     name: 'balsa_acme_certificate_overdue_timestamp_seconds',
     help: "When the certificate's renewal is overdue: with a quarter of its life left, and at most 21 days.",
-    timeOf: warningAt,
+    timeOf: overdueAt,
   },
 ];
 
@@ -60,16 +53,6 @@ export class Expiries {
       const certificate = secret && this.#parsed.get(secret);
       return certificate === undefined ? [] : [[key, certificate] as const];
     });
-  }
-
-  problem(now: number): string | undefined {
-    const ending = this.certificates()
-      .filter(([, certificate]) => now > warningAt(certificate))
-      .sort(([, a], [, b]) => a.notAfter - b.notAfter)
-      .map(([key, { notAfter }]) => `${key} ${notAfter < now ? 'expired' : 'expires'} ${timeText(notAfter)}`);
-    if (ending.length === 0) return undefined;
-    const more = ending.length > maxNamed ? ` and ${ending.length - maxNamed} more` : '';
-    return `certificates are not renewed: ${ending.slice(0, maxNamed).join(', ')}${more}; run balsactl why on their Ingress or Gateway`;
   }
 
   stop(): void {

@@ -1,11 +1,13 @@
 import { isDisabled } from '../config/parts.ts';
 import { usesOwnContainerd } from '../config/runtime-options.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
+import { certificateWarning, diskWarning, haproxyWarning, nodejsWarning } from '../health/rules/host-warnings.ts';
 import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { startMarkerProcess } from '../kubelet/marker-process.ts';
 import { warningOf } from '../lib/components/component.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
+import { certificateDates } from './certificate-dates.ts';
 import { changeRuntime } from './change-runtime.ts';
 import * as checkpoint from './checkpoint.ts';
 import { hasPool, isServer, type NodeRows, on, startsOffline } from './component-rows.ts';
@@ -25,11 +27,12 @@ export const hostComponents = {
     start: (_, { config }) => config.k3s?.notes.map(({ source }) => source),
     warning: (sources) => `not honoured: ${sources?.join(', ')}; balsactl doctor on this node says why`,
   }),
+  nodejs: on('any', { start: () => process.versions.node, warning: nodejsWarning }),
   disks: on('any', {
     reads: ['storeSyncs'],
     start: (_, { config, logger, state }) => watchDisks(config.dataDir, logger, () => state.storeSyncs),
     advisoryHealth: (disks) => disks.problem(),
-    warning: (disks) => warningOf('SlowDisk', disks.warning()),
+    warning: (disks) => diskWarning(disks.filling()) ?? warningOf('SlowDisk', disks.warning()),
   }),
   'data-files': on('any', {
     start: (_, { config, logger }) => watchUnreadableFiles(config.dataDir, logger),
@@ -68,7 +71,10 @@ export const hostComponents = {
 
 /** The rows that reach the API as a node, and run its pods and their network. */
 export const agentComponents = {
-  'agent-certificates': on('agent-only', { start: access.openAgentCertificates }),
+  'agent-certificates': on('agent-only', {
+    start: access.openAgentCertificates,
+    warning: ({ pairs }) => certificateWarning(certificateDates(pairs), Date.now()),
+  }),
   'agent-membership-check': on('agent-only', { needs: ['agent-certificates'], start: access.checkAgentMembership }),
   checkpoint: on('agent', {
     when: startsOffline,
@@ -111,6 +117,7 @@ export const agentComponents = {
     reads: ['isOnlyServer'],
     start: agent.startNodeKubelet,
     health: (kubelet) => kubelet.problem(),
+    warning: (kubelet) => diskWarning(kubelet.fillingDisks?.() ?? []),
     children: (kubelet) => kubelet.troubledParts(),
   }),
   reachability: on('agent', { needs: ['access'], start: agent.startReachabilityJudge }),
@@ -171,6 +178,13 @@ export const agentComponents = {
     health: (router) => router.problem(),
     advisoryHealth: (router) => router.silence(),
     children: (router) => router.configurationProblems(),
+  }),
+  // A lasting warning in the row `haproxy` would hide that row's last error.
+  'haproxy-version': on('agent', {
+    when: routes.runsHaproxy,
+    needs: ['haproxy'],
+    start: ({ haproxy }) => ({ read: () => haproxy.haproxyVersion() }),
+    warning: (version) => haproxyWarning(version.read()),
   }),
   ingress: on('agent', {
     when: routes.servesIngress,

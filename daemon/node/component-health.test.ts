@@ -23,8 +23,8 @@ const seenThrough = {
     restart-heartbeat restart-heartbeat-off health`,
   'its loops, informers or retries': `server-list certificate-changes leader-leases scheduler informers server-labels
     volume-operations node-loss leader-suspicions controllers foreign-mirror-pods unserved-ingresses load-balancer dns-config dns-metrics
-    dns-service node-load-balancer agent-certificates agent-server-list api-relay reachability announcer ingress gateway`,
-  'another row': 'settings snapshot-schedule plugin-controllers',
+    dns-service node-load-balancer agent-server-list api-relay reachability announcer ingress gateway`,
+  'another row': 'settings plugin-controllers',
   "the store's status": 'store leader-election',
   'a server or a node that does not answer':
     'early-control control membership-check agent-membership-check fallback-address',

@@ -1,6 +1,9 @@
 // Watches the disks of the data directory. The kubelet watches those that hold only volumes.
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { type FillingDisk, shortageOf } from '../apimachinery/balsa/low-space.ts';
+import type { SpaceShortage } from '../apimachinery/balsa/pod-health-conditions.ts';
+import { fileSystemUsage } from '../host/file-system-usage.ts';
 import { loneRenewMs } from '../kubelet/node/node-lease.ts';
 import { DiskHealth, diskAdvice, slowWriteMs, writeBlock, writeBlockIsolated } from '../lib/disk-health.ts';
 import { groupBy } from '../lib/group-by.ts';
@@ -9,6 +12,7 @@ import { every } from '../lib/periodic.ts';
 import { SlowSyncs, slowSyncSeconds } from './slow-syncs.ts';
 
 const checkIntervalMs = 5000;
+const spaceIntervalMs = 60_000;
 /** The subdirectories of the data directory that pods depend on. Each may be mounted from a separate disk. */
 const podDirectories = ['kubelet', 'containerd/root'];
 const directories = [...podDirectories, 'store'];
@@ -18,6 +22,8 @@ export interface NodeDisks {
   /** Returns the fault of a disk that pods need, if any. */
   podProblem(): string | undefined;
   warning(): string | undefined;
+  /** The store's disk, if it is low on space and no kubelet watches it. */
+  filling(): FillingDisk[];
   stop(): Promise<void>;
 }
 
@@ -70,6 +76,7 @@ export function watchDisks(
   const healthOf = new Map(directories.map((name) => [name, new DiskHealth(() => write(name))]));
   const slowSyncs = new SlowSyncs();
   let logged: string | undefined;
+  let ofStore: SpaceShortage | undefined;
   const problemOf = (wanted: readonly string[]): string | undefined => {
     const faults = disks
       .filter(({ names, health }) => health.fault !== undefined && names.some((name) => wanted.includes(name)))
@@ -91,13 +98,19 @@ export function watchDisks(
     if (problem !== logged) logger[problem ? 'error' : 'info'](problem ?? 'the disks work again');
     logged = problem;
   });
+  const spaceTimer = every(spaceIntervalMs, { logger, isAligned: true }, async () => {
+    const isAlone = disks.some(({ names, health }) => names.join() === 'store' && health.fault === undefined);
+    ofStore = isAlone ? shortageOf(await fileSystemUsage(pathOf('store')), ofStore) : undefined;
+  });
   return {
+    filling: () =>
+      ofStore ? [{ path: pathOf('store'), lacksInodes: ofStore.endsWith('Inodes'), evictsPods: false }] : [],
     problem: () => problemOf(directories),
     podProblem: () => problemOf(podDirectories),
     warning: () =>
       slowSyncs.isSlow
         ? `warning: many writes to ${pathOf('store')} take over ${1000 * slowSyncSeconds} ms: use a faster disk, or keep other programs off it`
         : undefined,
-    stop: timer.stop,
+    stop: async () => void (await Promise.all([timer.stop(), spaceTimer.stop()])),
   };
 }

@@ -3,7 +3,9 @@ import type { ApiAddressHolder } from '../cluster/api-address.ts';
 import { wideRightsWarning } from '../cluster/pki/wide-rights.ts';
 import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import type { Notifier } from '../health/notifications/notifier.ts';
+import { certificateWarning, snapshotWarning } from '../health/rules/host-warnings.ts';
 import type { BackupRunWatch } from '../local-path/leader/backups/run-watch.ts';
+import { certificateDates } from './certificate-dates.ts';
 import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
 import { fromServer } from './load-server.ts';
 import { setNetworkEncryption } from './network-encryption.ts';
@@ -27,6 +29,7 @@ export const serverComponents = {
     onUncaught: 'report',
     start: fromServer(({ store }) => store.openCertificates),
     health: ({ rotation }) => rotation.problem(),
+    warning: ({ pki }) => certificateWarning(certificateDates({ ...pki.cas, ...pki.leaves }), Date.now()),
   }),
   'secrets-encryption': on('server', { start: (_, { config }) => new SecretsKeys(config) }),
   store: on('server', {
@@ -158,6 +161,7 @@ export const controlComponents = {
       snapshots.poll();
       return snapshots;
     },
+    warning: (schedule) => snapshotWarning(schedule.areOnOneDisk()),
   }),
   control: on('server', {
     needs: ['early-control'],

@@ -21,6 +21,10 @@ export async function startReceiver(namespace: Namespace) {
   return { url: `http://${namespace.address}:8099`, requests };
 }
 
+/** These warnings come from the programs and the size of a test's host, whatever the test does. */
+const ofTestHosts = ['warning/nodejs', 'warning/haproxy-version', 'warning/snapshot-schedule'];
+const isNews = ({ id }: { id: string }): boolean => !ofTestHosts.includes(id);
+
 /** A receiver for `notify-url`. It writes a message as `+<id>` for each problem, and `-<id>` for each all-clear. */
 export async function startNotificationReceiver(namespace: Namespace) {
   const { url, requests } = await startReceiver(namespace);
@@ -28,7 +32,9 @@ export async function startNotificationReceiver(namespace: Namespace) {
     requests
       .filter(({ path }) => path === '/news')
       .map(({ body }) => JSON.parse(body))
-      .filter(({ test }) => !test);
+      .filter(({ test }) => !test)
+      .map((body) => ({ ...body, problems: body.problems.filter(isNews), resolved: body.resolved.filter(isNews) }))
+      .filter(({ problems, resolved }) => problems.length + resolved.length > 0);
   const messages = (): string[] =>
     bodies().map(({ problems, resolved }) =>
       [...problems.map(({ id }) => `+${id}`), ...resolved.map(({ id }) => `-${id}`)].join(' '),

@@ -15,7 +15,8 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { Node, Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../../daemon/apimachinery/types/networking-v1.ts';
 import { ingressclasses, leases } from '../../../daemon/apimachinery/types/resources.ts';
-import { effects } from '../../../daemon/health/rules/components.ts';
+import { commandText } from '../../../daemon/health/problem.ts';
+import { effects, kinds } from '../../../daemon/health/rules/components.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { Component } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type Cause, type CauseId, type Finding, isFault, isNote, warning } from '../explanation.ts';
@@ -48,6 +49,21 @@ function failuresOf(node: Node | undefined, answered: readonly Component[] | und
   );
 }
 
+/** The warnings of `balsactl status` that announce a failure of this very node. */
+const warningsOf = (components: readonly Component[] | undefined): Finding[] =>
+  (components ?? [])
+    .filter(({ state, kind }) => state === 'running' && (kind === 'DiskFilling' || kind === 'CertificateEnding'))
+    .map(({ kind = '', message }) => {
+      const { advice, command } = kinds[kind]?.next ?? {};
+      return {
+        id: 'NodeProblem',
+        ...warning,
+        summary: message,
+        next: advice,
+        command: command && commandText(command),
+      };
+    });
+
 export const checkNodeComponents: Check<Node> = (node, walk) => {
   const { facts, start } = walk;
   const name = node.metadata.name ?? '';
@@ -56,7 +72,9 @@ export const checkNodeComponents: Check<Node> = (node, walk) => {
   if (node === start && hasKubelet && !answered && facts.serverComponents()?.has(name)) return checkServer(node, walk);
   if (node === start && hasKubelet && !answered?.length && componentReportOf(node) === undefined)
     facts.skip({ what: `the components of node/${name}`, reason: 'it does not report them', forbidden: false }, false);
-  return failuresOf(node, answered).map((component) => findingOf(name, component));
+  const failures = failuresOf(node, answered).map((component) => findingOf(name, component));
+  if (node !== start) return failures;
+  return [...failures, ...warningsOf(answered?.length ? answered : componentReportOf(node)?.components)];
 };
 
 /** Checks a server that runs no pods, and so has no Node. */
@@ -67,7 +85,8 @@ export const checkServer: Check<KubernetesObject> = ({ metadata }, { facts }) =>
   if (servers === undefined) return undefined;
   const answered = servers.get(name);
   if (answered?.length === 0) facts.skip({ what: 'its components', reason: 'forbidden', forbidden: true }, true);
-  if (answered !== undefined) return failuresOf(undefined, answered).map((component) => findingOf(name, component));
+  if (answered !== undefined)
+    return [...failuresOf(undefined, answered).map((component) => findingOf(name, component)), ...warningsOf(answered)];
   return {
     id: 'NodeNotReady',
     severity: 'fault',

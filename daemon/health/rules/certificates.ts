@@ -125,7 +125,8 @@ function ofSecret(object: Subject, namespace: string | undefined, name: unknown,
 const ofIngresses: ObjectRule<Ingress> = {
   name: 'ingress-certificates',
   judges: resources.ingresses,
-  reads: [tlsSecrets, certificates],
+  reads: [tlsSecrets],
+  mayRead: [certificates],
   prepare: (facts) => (ingress) =>
     (ingress.spec.tls ?? []).flatMap(({ secretName }) =>
       ofSecret(subjectOf('Ingress', ingress), ingress.metadata.namespace, secretName, facts),
@@ -135,7 +136,8 @@ const ofIngresses: ObjectRule<Ingress> = {
 const ofGateways: ObjectRule<Gateway> = {
   name: 'gateway-certificates',
   judges: gateways,
-  reads: [tlsSecrets, certificates],
+  reads: [tlsSecrets],
+  mayRead: [certificates],
   prepare: (facts) => (gateway) => {
     const object = subjectOf('Gateway', gateway);
     return entriesOf(gateway.spec?.listeners)

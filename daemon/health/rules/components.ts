@@ -14,11 +14,43 @@ interface Kind {
   readonly isClusterWide?: true;
 }
 
-const kinds: Readonly<Record<string, Kind>> = {
+export const kinds: Readonly<Record<string, Kind>> = {
   StoreFilling: { summary: () => 'The store is nearly full', isClusterWide: true },
   Overloaded: { summary: (node) => `Server ${node} is overloaded` },
   SlowDisk: { summary: (node) => `The store's disk on ${node} is slow` },
   NotDelivered: { summary: (node) => `Server ${node} cannot send notifications` },
+  DiskFilling: {
+    summary: (node) => `A disk of node ${node} is filling up`,
+    next: { advice: 'delete files on it, move a volume, or enlarge it', command: ['balsactl', 'volume', 'list'] },
+  },
+  CertificateEnding: {
+    summary: (node) => `A certificate of node ${node} is near its end`,
+    next: {
+      advice: "check the node's clock, or renew a CA that you have supplied",
+      command: ['balsactl', 'cert', 'list'],
+    },
+  },
+  SnapshotsOnOneDisk: {
+    summary: () => 'No snapshot of the cluster is kept on another disk',
+    next: {
+      advice: 'set up backups or an S3 bucket, or give the schedule a --directory on another disk',
+      command: ['balsactl', 'help', 'snapshot', 'schedule'],
+    },
+    isClusterWide: true,
+  },
+  NodejsAdvisories: {
+    summary: (node) => `The Node.js of ${node} has known security holes`,
+    next: {
+      advice:
+        "run balsad with a newer Node.js on every node; until then, let only trusted networks reach Balsa's ports",
+    },
+    isClusterWide: true,
+  },
+  HaproxyRepeatsPosts: {
+    summary: (node) => `With the HAProxy of ${node}, a POST can arrive twice`,
+    next: { advice: "install HAProxy 3.1 or newer on every node, or use Balsa's archive, which has it" },
+    isClusterWide: true,
+  },
   LiveCopy: { summary: () => 'A backup may be inconsistent' },
 };
 

@@ -1,13 +1,23 @@
 // All rules. If several find a problem with the same ID and level, the first one words it.
 import type { ObjectRule, ServerRule } from '../rule.ts';
+import { certificateRules } from './certificates.ts';
 import { componentRule } from './components.ts';
 import { lostNodeRule, nodeRule } from './nodes.ts';
 import { routeRules } from './routes.ts';
 import { pluginRule, readinessRule, storeRule } from './servers.ts';
+import { twoServers } from './two-servers.ts';
+import { volumeSpace } from './volume-space.ts';
 import { divergedCopyRule, volumeRule } from './volumes.ts';
 import { podRule, workloadRules } from './workloads.ts';
 
-export const serverRules: readonly ServerRule[] = [storeRule, nodeRule, readinessRule, componentRule, pluginRule];
+export const serverRules: readonly ServerRule[] = [
+  storeRule,
+  nodeRule,
+  readinessRule,
+  componentRule,
+  pluginRule,
+  twoServers,
+];
 
 export const objectRules: readonly ObjectRule[] = [
   lostNodeRule,
@@ -16,4 +26,6 @@ export const objectRules: readonly ObjectRule[] = [
   ...workloadRules,
   podRule,
   ...routeRules,
+  volumeSpace,
+  ...certificateRules,
 ];

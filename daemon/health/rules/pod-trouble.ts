@@ -16,6 +16,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
 import { isName, oneWord, timeOf } from '../problem.ts';
 import type { ObjectFacts } from '../rule.ts';
+import { recurringCrashesOf } from './recurring-crash.ts';
 
 export interface Trouble {
   /** One word, as in kubectl's STATUS column. */
@@ -68,7 +69,9 @@ function isStarting(pod: Pod, now: number): boolean {
   );
 }
 
-/** Why a pod that should be ready is not; undefined when all is well. */
+const keepsCrashing = 'KeepsCrashing';
+
+/** Why a pod that should be ready is not, or does not stay so; undefined when all is well. */
 export function podTrouble(pod: Pod, now: number): Trouble | undefined {
   const { status, metadata } = pod;
   if (hasCompleted(pod)) return undefined;
@@ -76,14 +79,16 @@ export function podTrouble(pod: Pod, now: number): Trouble | undefined {
     const since = timeOf(metadata.deletionTimestamp);
     return now < since + podGraceMs ? undefined : { reason: 'Terminating', message: 'its grace period is over', since };
   }
-  if (isPodReady(pod)) return undefined;
+  const [crash] = recurringCrashesOf(pod, now);
+  const ofCrashes = crash && { reason: keepsCrashing, message: crash.cause, since: crash.since ?? createdAt(pod) };
+  if (isPodReady(pod)) return ofCrashes;
 
   const stopped = statusesOf(pod)
     .map(({ state }) => state?.waiting ?? state?.terminated)
     .find((state) => state?.reason && !['ContainerCreating', 'PodInitializing', 'Completed'].includes(state.reason));
   const scheduled = findCondition(status?.conditions, 'PodScheduled');
   const unscheduled = scheduled?.status === 'False' ? scheduled : undefined;
-  if (!stopped && !unscheduled && !hasFailed(pod) && isStarting(pod, now)) return undefined;
+  if (!stopped && !unscheduled && !hasFailed(pod) && isStarting(pod, now)) return ofCrashes;
 
   const ready = findCondition(status?.conditions, 'Ready');
   return {
@@ -118,12 +123,13 @@ function whyUnscheduled(pod: Pod, facts: ObjectFacts): string {
 /** `ImageNotFound` becomes `image not found`. */
 const inWords = (reason: string): string => reason.replace(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
 
-export function podCause(pod: Pod, { reason }: Trouble, facts: ObjectFacts): string {
+export function podCause(pod: Pod, { reason, message }: Trouble, facts: ObjectFacts): string {
   const { nodeName = '', containers, initContainers = [] } = pod.spec;
   if (nodeName === '') return reason === 'Terminating' ? 'a finalizer holds the pod' : whyUnscheduled(pod, facts);
   const node = facts.get(nodes, undefined, nodeName);
   if (node && !isNodeReady(node)) return `its node ${nodeName} is down or not ready`;
   if (reason === 'Terminating') return `the pod has not ended on node ${nodeName}, although its grace period is over`;
+  if (reason === keepsCrashing) return message;
 
   const diagnosis = pod.status?.conditions?.find(
     (one) => isDiagnosis(one) && one.status === 'True' && oneWord(one.reason),

@@ -124,6 +124,18 @@ const node = (name, status, spec = {}) => ({
 });
 const on = (nodeName, pod) => ({ ...pod, spec: { ...pod.spec, nodeName } });
 
+t.test('a pod that keeps crashing is down while it is ready too', async (t) => {
+  const conditions = [
+    { type: 'Ready', status: 'True' },
+    { type: 'main.balsa.io/KeepsCrashing', status: 'True', reason: 'OOMKilled' },
+  ];
+  const lastState = { terminated: { exitCode: 137, finishedAt: new Date(now).toISOString() } };
+  const status = { phase: 'Running', conditions, containerStatuses: [{ name: 'main', ready: true, lastState }] };
+  t.match(await problemsOf([on('a', podWith('p', status))]), [
+    { id: 'pod/shop/p', level: 'down', kind: 'KeepsCrashing', cause: /runs out of memory/ },
+  ]);
+});
+
 t.test("only `quoted` has a log or a user's text", async (t) => {
   const terminated = { reason: 'Error', exitCode: 3, message: 'hunter2' };
   const status = { phase: 'Running', containerStatuses: [{ name: 'main', state: { terminated } }] };

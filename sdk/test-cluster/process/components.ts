@@ -29,6 +29,7 @@ const row = componentsOf<ClusterParts, NodeEnv>();
 
 /** Rows of a server that deal with its disk, other servers, or nodes that join. */
 const leftOut = [
+  'nodejs',
   'disks',
   'data-files',
   'snapshots',

@@ -314,7 +314,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await soon('the end of unused records', async () => (await recordedKeys(admin)).join() === 'default/shared');
     fakes.set('dir', refuse(503, 'serverInternal'));
     age(0.999);
-    t.match(acme.problem(), /not renewed: default\/shared expires/);
+    t.match(await metrics.metrics(), /overdue_timestamp_seconds.*secret="shared"/);
     await acme.stop();
     t.notMatch(await metrics.metrics(), /secret="shared"/);
   });

@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import t from 'tap';
+import { certificateDates } from '../../node/certificate-dates.ts';
+import { createCa } from '../../transport/tls/certificate.ts';
+import { certificateWarning, fixedNodejs, haproxyWarning, nodejsWarning } from './host-warnings.ts';
+
+t.test('a Node.js is outdated before the fixed release of its line, and on a line without one', async (t) => {
+  const versions = ['20.20.2', '22.23.4', '22.23.5', '24.9.0', '24.100.0', '25.9.0', '26.10.0', '26.13.1', '27.0.0'];
+  t.strictSame(versions.filter(nodejsWarning), ['20.20.2', '22.23.4', '24.9.0', '25.9.0', '26.10.0']);
+  const page = readFileSync(new URL('../../../docs/reference/advisories.md', import.meta.url), 'utf8');
+  for (const version of fixedNodejs.values()) t.ok(page.includes(version), `the manual names ${version} too`);
+});
+
+t.test('a HAProxy before 3.1 can repeat a POST, if it runs', async (t) => {
+  t.strictSame([undefined, '2.6', '3.0', '3.1', '3.10', '4.0'].filter(haproxyWarning), ['2.6', '3.0']);
+});
+
+t.test("a node's certificate is reported once its renewal is overdue, however short its life", async (t) => {
+  const start = Date.parse('2026-01-01T00:00:00Z');
+  const causeAfter = async (share: number, days: number) => {
+    const dates = certificateDates({ ca: await createCa('ca', new Date(start), days) });
+    return certificateWarning(dates, start + share * days * 86_400_000)?.cause;
+  };
+  t.equal(await causeAfter(0.72, 1 / 1440), undefined);
+  t.match(await causeAfter(0.8, 1 / 1440), /^pki\/ca.crt expires on 2026-01-01T00:01/);
+  t.equal(await causeAfter(0.9, 365), undefined);
+  t.match(await causeAfter(1.1, 365), /^pki\/ca.crt expired on 2027-01-01/);
+});

@@ -1,0 +1,64 @@
+// What will break on one host. Each function is the `warning` of a component, and is given what that component knows.
+import { overdueAt, type Validity } from '../../apimachinery/balsa/certificate-expiry.ts';
+import type { FillingDisk } from '../../apimachinery/balsa/low-space.ts';
+import { formatTime } from '../../apimachinery/time.ts';
+import type { ComponentProblem } from '../../lib/components/component.ts';
+
+/** By major version: the first release without the open advisories of docs/reference/advisories.md. */
+export const fixedNodejs: ReadonlyMap<number, string> = new Map([
+  [22, '22.23.5'],
+  [24, '24.22.3'],
+  [26, '26.13.1'],
+]);
+
+const isOlder = (version: string, than: string): boolean => {
+  const [left, right] = [version, than].map((text) => text.split('.').map((part) => Number.parseInt(part, 10)));
+  const index = right!.findIndex((part, at) => part !== left![at]);
+  return index >= 0 && !(left![index]! > right![index]!);
+};
+
+export function nodejsWarning(version: string): ComponentProblem | undefined {
+  const major = Number.parseInt(version, 10);
+  const fixed = fixedNodejs.get(major);
+  if (fixed === undefined ? major > Math.max(...fixedNodejs.keys()) : !isOlder(version, fixed)) return undefined;
+  const remedy = fixed ? `${fixed} has the fixes` : `${[...fixedNodejs.values()].join(', ')} have the fixes`;
+  return {
+    kind: 'NodejsAdvisories',
+    cause: `Node.js ${version} has open advisories that need no credentials; ${remedy}`,
+  };
+}
+
+/** daemon/haproxy/retries.ts has the reason. */
+export function haproxyWarning(version: string | undefined): ComponentProblem | undefined {
+  if (version === undefined || !isOlder(version, '3.1')) return undefined;
+  const cause = `with HAProxy ${version}, an HTTP/2 client sends a POST again if the backend closes without an answer`;
+  return { kind: 'HaproxyRepeatsPosts', cause };
+}
+
+export function diskWarning(disks: readonly FillingDisk[]): ComponentProblem | undefined {
+  const causes = disks.map(
+    ({ path, lacksInodes, evictsPods }) =>
+      `the disk of ${path} has ${lacksInodes ? 'few inodes' : 'little space'} left${evictsPods ? ', and pods are evicted before it is full' : ''}`,
+  );
+  return causes.length === 0 ? undefined : { kind: 'DiskFilling', cause: causes.join('; ') };
+}
+
+/** `certificates`: by the name of the file. */
+export function certificateWarning(
+  certificates: ReadonlyMap<string, Validity>,
+  now: number,
+): ComponentProblem | undefined {
+  const [first, ...others] = [...certificates]
+    .filter(([, validity]) => now > overdueAt(validity))
+    .sort(([, a], [, b]) => a.notAfter - b.notAfter);
+  if (first === undefined) return undefined;
+  const [file, { notAfter }] = first;
+  const more = others.length > 0 ? `, and ${others.length} more end soon` : '';
+  const cause = `${file} ${now > notAfter ? 'expired' : 'expires'} on ${formatTime(new Date(notAfter))}${more}`;
+  return { kind: 'CertificateEnding', cause };
+}
+
+export function snapshotWarning(areOnOneDisk: boolean): ComponentProblem | undefined {
+  const cause = "the only server's snapshots are on the disk of its store, and would be lost with it";
+  return areOnOneDisk ? { kind: 'SnapshotsOnOneDisk', cause } : undefined;
+}
