@@ -33,6 +33,7 @@ import { addRun } from './commands/run.ts';
 import { addScale } from './commands/scale.ts';
 import { addSecretsEncrypt } from './commands/secrets-encrypt.ts';
 import { addServer } from './commands/server.ts';
+import { addSilence } from './commands/silence.ts';
 import { addSnapshot } from './commands/snapshot.ts';
 import { addStatus } from './commands/status.ts';
 import { addSupportBundle } from './commands/support-bundle.ts';
@@ -71,6 +72,7 @@ export const program = new Program('balsactl')
 
 for (const add of [
   addStatus,
+  addSilence,
   addGet,
   addApply,
   addDelete,

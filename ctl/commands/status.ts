@@ -20,7 +20,7 @@ import { escapeControls } from '../output/terminal.ts';
 import { askCluster } from '../status/ask-cluster.ts';
 import { causesText, findCauses, noCauses } from '../status/causes.ts';
 import { failoverText, findFailover } from '../status/failover.ts';
-import { findProblems, problemJson, problemsText } from '../status/problems.ts';
+import { findProblems, problemJson, problemsText, silenceJson, silencesText } from '../status/problems.ts';
 import { openDecisions, printDecisions } from '../volumes/decisions.ts';
 import { findReplicatedVolumes, replicationText } from '../volumes/replication.ts';
 
@@ -182,13 +182,16 @@ export function addStatus(program: Command): void {
         const replicatedVolumes = await findReplicatedVolumes(client, reply);
         const failover = await findFailover(program, client, reply);
         const causes = flags.causes ? await findCauses(client, reply) : noCauses;
-        const problems = await findProblems(client, { now: serverTime(), reply, answers });
+        const verdict = await findProblems(client, { now: serverTime(), reply, answers });
+        const { problems } = verdict;
         process.stdout.write(
           flags.output
             ? serialize(flags, {
                 ...reply,
                 judgement: undefined,
                 problems: problems.map(problemJson),
+                silenced: verdict.silenced.map(problemJson),
+                silences: reply.silences.map(silenceJson),
                 causes: causes.causes,
                 notExplained: causes.notExplained,
                 failover,
@@ -208,6 +211,7 @@ export function addStatus(program: Command): void {
                 printDecisions(decisions) +
                 replicationText(replicatedVolumes, reply) +
                 causesText(causes) +
+                silencesText(reply.silences, verdict) +
                 problemsText(problems),
         );
         if (lacksQuorum(reply))

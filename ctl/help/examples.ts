@@ -6,6 +6,13 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
     ['Check the whole cluster; the exit code is 1 if something is wrong', 'balsactl status'],
     ['Print the same for a script', 'balsactl status -o json'],
   ],
+  silence: [
+    [
+      'Before you switch a node off, silence its loss for two hours',
+      'balsactl silence node/node-2 --for 2h --level down',
+    ],
+    ['End that silence', 'balsactl silence node/node-2 --end'],
+  ],
   why: [
     ['Find out why a Deployment does not work', 'balsactl why deployment/web'],
     ['Check everything in a namespace', 'balsactl why namespace/shop'],

@@ -1,11 +1,19 @@
 // Finds and prints the problems of `balsactl status`, which decide its exit code.
 import { status } from '@grpc/grpc-js';
-import { type Judgement, judgeCluster, judgeObjects, type ListSource } from '../../daemon/health/judge.ts';
+import { formatTime } from '../../daemon/apimachinery/time.ts';
+import {
+  type Judgement,
+  judgeCluster,
+  judgeObjects,
+  type ListSource,
+  type Verdict,
+} from '../../daemon/health/judge.ts';
 import { lostNodeKind, nextText, type Problem, subjectText } from '../../daemon/health/problem.ts';
 import type { ServerFacts } from '../../daemon/health/rule.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient, Silence } from '../../proto/generated/balsa/control/v1/control.ts';
 import { hasCode, isNotFound } from '../client/errors.ts';
 import { list } from '../objects/objects.ts';
+import { formatColumns } from '../output/columns.ts';
 import { escapeControls } from '../output/terminal.ts';
 
 const listWith =
@@ -21,7 +29,7 @@ const listWith =
     );
 
 /** Takes the answers of `askCluster`. */
-export async function findProblems(client: ControlClient, facts: ServerFacts): Promise<readonly Problem[]> {
+export async function findProblems(client: ControlClient, facts: ServerFacts): Promise<Verdict> {
   const { judgement, apiError } = facts.reply;
   // compat(0.5.0): A server of an earlier release does not run the rules.
   const ofObjects: Judgement | undefined = judgement
@@ -29,7 +37,7 @@ export async function findProblems(client: ControlClient, facts: ServerFacts): P
     : apiError
       ? undefined
       : await judgeObjects(listWith(client), facts.now);
-  return judgeCluster(facts, ofObjects).problems;
+  return judgeCluster(facts, ofObjects);
 }
 
 /** Scripts may pass a problem on, so it leaves out what is quoted. */
@@ -50,4 +58,26 @@ export function problemsText(problems: readonly Problem[]): string {
     ...(next.command?.[1] === 'status' && !next.advice ? [] : [`  To do: ${nextText(next)}`]),
   ]);
   return lines.length === 0 ? '' : `\n${lines.map((line) => `${escapeControls(line)}\n`).join('')}`;
+}
+
+export const silenceJson = ({ id, coversDown, untilUnixSeconds, by }: Silence) => ({
+  id,
+  level: coversDown ? 'down' : 'will-break',
+  until: formatTime(new Date(Number(untilUnixSeconds) * 1000)),
+  by,
+});
+
+/** Lists every silence, and the problems that are silenced with a lost node. */
+export function silencesText(silences: readonly Silence[], { problems, silenced }: Verdict): string {
+  const stateOf = (id: string): string =>
+    problems.some((one) => one.id === id)
+      ? 'is down now, which this silence does not cover'
+      : (silenced.find((one) => one.id === id)?.summary ?? 'no problem now');
+  const rows = [
+    ...silences.map(silenceJson).map(({ id, until, by }) => [id, until, by, stateOf(id)]),
+    ...silenced
+      .filter(({ id }) => !silences.some((one) => one.id === id))
+      .map(({ id, summary }) => [id, 'with its node', '-', summary]),
+  ];
+  return rows.length === 0 ? '' : `\nSilenced:\n${formatColumns(['id', 'until', 'by', 'problem'], rows)}`;
 }

@@ -7,13 +7,14 @@ const members = ['a', 'b', 'c'].map((name, index) => ({ name, id: BigInt(index +
 const row = (server, name, state, cause, more = {}) => ({ server, name, state, message: cause, cause, ...more });
 const nothing = { problems: [], unseen: [] };
 
-function verdictOn(rows, { silent = '', failingChecks = [], ofObjects = nothing } = {}) {
+function verdictOn(rows, { silent = '', failingChecks = [], ofObjects = nothing, silences = [] } = {}) {
   const of = (name) => rows.filter(({ server }) => server === name);
   const nodes = [{ name: 'agent', ready: true, problems: [], componentReport: { total: 1, components: of('agent') } }];
   const answerOf = ({ id, name }) => ({
     store: { leaderId: 1n, memberId: id, errors: [] },
     members,
     nodes,
+    silences,
     components: of(name),
     failingChecks: failingChecks.filter(({ server }) => server === name),
   });
@@ -104,6 +105,14 @@ t.test("a namespace's problems hide no other's", async (t) => {
   t.strictSame(idsOf(problems).slice(5), ['quiet/web']);
   t.ok(JSON.stringify(problems).length < 10_000);
   t.strictSame([mayHide({ namespace: 'loud' }), mayHide({ namespace: 'quiet' }), isComplete], [true, false, true]);
+});
+
+t.test("a namespace's silenced problems hide none of its others", async (t) => {
+  const objects = Array.from({ length: 6 }, (_, index) => pod('shop', `p${index}`));
+  const silences = objects.slice(0, 5).map(({ metadata }) => ({ id: `shop/${metadata.name}`, coversDown: true }));
+  const ofObjects = await judgeObjects(listOf(objects), 0, undefined, [ruleOn('all', pods, always)], silences);
+  const { problems, silenced } = verdictOn([], { ofObjects, silences });
+  t.strictSame([idsOf(problems), silenced.length], [['shop/p5'], 5]);
 });
 
 t.test('an object, a rule and a source each fail alone', async (t) => {

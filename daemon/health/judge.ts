@@ -1,4 +1,5 @@
 // Runs the rules. Each rule, source and object fails alone, and no namespace or node can crowd out another's problems.
+import type { Silence } from '../../proto/generated/balsa/control/v1/control.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -8,6 +9,7 @@ import { lostNodeKind, type Observation, type Problem } from './problem.ts';
 import type { ObjectFacts, ObjectRule, ServerFacts, Source } from './rule.ts';
 import { objectRules, serverRules } from './rules/index.ts';
 import { clusterProblem, lacksQuorum, storeRule } from './rules/servers.ts';
+import { isSilenced, splitSilenced } from './silences.ts';
 
 const maxProblemsPerOwner = { namespace: 5, node: 10 };
 const maxTextLength = 1000;
@@ -31,7 +33,8 @@ const rankOf = ({ needsDecision, level }: Problem): number => (needsDecision ? 0
 /** A node's word about a namespace's volume counts against the node. */
 const ownerOf = ({ namespace, node }: Problem): Scope => (node ? { node } : namespace ? { namespace } : {});
 
-function bounded({ problems, unseen }: Judgement): Judgement {
+/** Silenced problems have bounds of their own, or a namespace's five silences would hide its next problem. */
+function bounded({ problems, unseen }: Judgement, silences: readonly Silence[]): Judgement {
   const distinct = [
     ...groupBy(
       problems.toSorted((a, b) => rankOf(a) - rankOf(b)),
@@ -39,7 +42,9 @@ function bounded({ problems, unseen }: Judgement): Judgement {
     ).values(),
   ].map(([first, second]): Problem => ({ ...(first!.kind === lostNodeKind && second), ...first! }));
   const cut: Scope[] = [];
-  const kept = [...groupBy(distinct, (one) => JSON.stringify(ownerOf(one))).values()].flatMap((all) => {
+  const kept = [
+    ...groupBy(distinct, (one) => JSON.stringify([ownerOf(one), isSilenced(one, silences)])).values(),
+  ].flatMap((all) => {
     const owner = ownerOf(all[0]!);
     const limit = owner.node ? maxProblemsPerOwner.node : owner.namespace ? maxProblemsPerOwner.namespace : Infinity;
     if (all.length > limit) cut.push(owner);
@@ -102,6 +107,7 @@ export async function judgeObjects(
   now: number,
   onProblem?: (problem: Problem, object: KubernetesObject) => void,
   rules: readonly ObjectRule[] = objectRules,
+  silences: readonly Silence[] = [],
 ): Promise<Judgement> {
   const objects = new Objects(list, now);
   await objects.load(rules.map(({ judges }) => judges));
@@ -141,10 +147,11 @@ export async function judgeObjects(
       unseen.push({ rule: rule.name });
     }
   }
-  return bounded({ problems, unseen });
+  return bounded({ problems, unseen }, silences);
 }
 
 export interface Verdict extends Observation {
+  readonly silenced: readonly Problem[];
   /** False if a whole rule could not be applied. */
   readonly isComplete: boolean;
 }
@@ -166,9 +173,10 @@ export function judgeCluster(facts: ServerFacts, ofObjects: Judgement | undefine
   for (const { name, ready } of facts.reply.nodes) if (!ready) unseen.push({ node: name });
   for (const { kind, object } of found) if (kind === lostNodeKind) unseen.push({ node: object.name });
 
-  const all = bounded({ problems: [...found, ...((!isQuorumLost && ofObjects?.problems) || [])], unseen });
+  const { silences = [] } = facts.reply;
+  const all = bounded({ problems: [...found, ...((!isQuorumLost && ofObjects?.problems) || [])], unseen }, silences);
   return {
-    problems: all.problems,
+    ...splitSilenced(all.problems, silences),
     isComplete: all.unseen.every(({ namespace, node }) => namespace ?? node),
     // compat(0.5.0): A stored problem of an earlier release does not name its rule.
     mayHide: ({ rule, namespace, node }) =>

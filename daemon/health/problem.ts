@@ -54,6 +54,8 @@ export interface Problem {
 /** What one pass over the rules has found. */
 export interface Observation {
   readonly problems: readonly Problem[];
+  /** The problems that exist, but are not in `problems` because an administrator has silenced them. */
+  readonly silenced?: readonly Problem[];
   /** Whether an earlier problem may still exist although it is not listed: its source was unreadable, or a bound cut it. */
   mayHide(problem: Pick<Problem, 'id' | 'rule' | 'namespace' | 'node'>): boolean;
 }

@@ -3,6 +3,7 @@ import type {
   Member,
   Node as NodeReply,
   Plugins,
+  Silence,
   StatusRequest,
   StatusResponse,
   UnhealthyPod,
@@ -23,6 +24,7 @@ import { type ClusterStore, isExternal } from '../cluster/cluster-store.ts';
 import { failingChecks } from '../cluster/control/readiness.ts';
 import type { RestCaller } from '../cluster/control/rest-caller.ts';
 import { readDiskFailureNote } from '../cluster/disk-failure-note.ts';
+import { readSilences } from '../cluster/stored-silences.ts';
 import { within } from '../lib/bounded-wait.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -31,6 +33,7 @@ import { flatMapInTimeSlices } from '../lib/time-slices.ts';
 import { type Judgement, judgeObjects, type ListSource } from './judge.ts';
 import { podsByNode } from './pods-by-node.ts';
 import type { Problem } from './problem.ts';
+import { objectRules } from './rules/index.ts';
 import { nodeProblems } from './rules/node-conditions.ts';
 import { hasCompleted, hasFailed } from './rules/pod-trouble.ts';
 import { routeRules } from './rules/routes.ts';
@@ -156,6 +159,10 @@ async function storeStatus(running: ClusterStore): Promise<Pick<StatusResponse, 
   };
 }
 
+/** A store that does not answer says so in its own errors, and nothing is silenced then. */
+const silencesIn = async ({ store }: ClusterStore): Promise<Silence[]> =>
+  (await within(2000, readSilences(store, Date.now()), { ref: false }).catch(() => undefined)) ?? [];
+
 const withDiskFailures = ({ store }: ClusterStore, members: readonly Member[]): Promise<Member[]> =>
   Promise.all(
     members.map(async (member) => {
@@ -178,11 +185,11 @@ const workloadRow = (
 });
 
 /** Runs the rules, and makes the rows of the status's tables from what they find. */
-async function judged(list: ListSource, pods: readonly Pod[]) {
+async function judged(list: ListSource, pods: readonly Pod[], silences: readonly Silence[]) {
   const unhealthyPods: UnhealthyPod[] = [];
   const workloads = new Map<string, UnhealthyWorkload>();
   let podsReplaced = pods.filter((pod) => hasFailed(pod) && !hasCompleted(pod)).length;
-  const judgement = await judgeObjects(list, Date.now(), (problem, object) => {
+  const addRow = (problem: Problem, object: KubernetesObject): void => {
     const {
       id,
       rule = '',
@@ -206,7 +213,8 @@ async function judged(list: ListSource, pods: readonly Pod[]) {
       workload: `${kind}/${application}`,
     });
     if (hasFailed(object as Pod)) podsReplaced--;
-  });
+  };
+  const judgement = await judgeObjects(list, Date.now(), addRow, objectRules, silences);
   const shown = <Row extends { namespace: string }>(rows: Iterable<Row>): Row[] =>
     inTurns(rows, ({ namespace }) => namespace).slice(0, unhealthyShown);
   const tables = {
@@ -266,7 +274,8 @@ export async function serverStatus(
     source === resources.nodes ? nodeList! : source === resources.pods ? podList! : list(source);
   // If neither nodes nor pods can be listed, the API fails as a whole, which is one problem.
   const isJudged = !request.withoutWorkloads && lists.some(({ status }) => status === 'fulfilled');
-  const { judgement, tables } = await judged(isJudged ? listOnce : async () => undefined, pods);
+  const silences = isBrief ? [] : await silencesIn(store);
+  const { judgement, tables } = await judged(isJudged ? listOnce : async () => undefined, pods, silences);
   const podsOf = await podsByNode(pods);
   const silent = new Set(nodes.filter(isSilent).map(({ metadata }) => metadata.name));
   const isAsked = ({ metadata }: Node): boolean =>
@@ -283,6 +292,7 @@ export async function serverStatus(
       nodeReply(node, podsOf.get(node.metadata.name) ?? [], isAsked(node)),
     ]),
     ...tables,
+    silences,
     podsTotal: pods.length,
     podsCompleted: pods.filter(hasCompleted).length,
     podsReady: pods.filter((pod) => isPodReady(pod) && !silent.has(pod.spec.nodeName)).length,

@@ -16,14 +16,26 @@ t.test('a silence covers one problem, at its level, until it expires', async (t)
   const store = new MemoryStore();
   await Promise.all([add(store, 'space/a'), add(store, 'node/a', { coversDown: true })]);
   const silences = await readSilences(store, now);
-  const hides = (id: string, level: 'down' | 'will-break', at = now): boolean =>
-    splitSilenced([{ id, level }], silences, at).problems.length === 0;
+  const hides = (id: string, level: string): boolean =>
+    splitSilenced([{ id, level } as never], silences).problems.length === 0;
   t.ok(hides('space/a', 'will-break'));
   t.notOk(hides('space/a', 'down'), 'a warning that has become an outage');
   t.ok(hides('node/a', 'down'));
   t.notOk(hides('node/ab', 'down'));
-  t.notOk(hides('node/a', 'down', now + hourMs));
   t.strictSame(await idsIn(store, now + hourMs), []);
+});
+
+t.test("a lost node's silence covers the applications that are down with it, and no other", async (t) => {
+  const [db, web] = ['db', 'web'].map((name) => ({ kind: 'Deployment', namespace: 'shop', name }));
+  const all = [
+    { id: 'node/a', level: 'down', staysDown: [db] },
+    ...[db, web].map((object) => ({ id: object!.name, level: 'down', object, mayFollowLostNode: true })),
+  ];
+  const { problems } = splitSilenced(all as never, [{ id: 'node/a', coversDown: true } as never]);
+  t.strictSame(
+    problems.map(({ id }) => id),
+    ['web'],
+  );
 });
 
 t.test('a silence is replaced by the next, and can be ended once', async (t) => {

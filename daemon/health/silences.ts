@@ -1,21 +1,21 @@
-// Which problems an administrator has silenced. daemon/cluster/stored-silences.ts keeps the silences.
+// Which problems an administrator has silenced. daemon/cluster/stored-silences.ts keeps the silences, and ends them.
 import type { Silence } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { Problem } from './problem.ts';
-
-export const isActive = ({ untilUnixSeconds }: Silence, now: number): boolean => now < Number(untilUnixSeconds) * 1000;
+import { type Problem, subjectText } from './problem.ts';
 
 /** Whoever has accepted a warning has not accepted the outage that it warns of. */
-export const isSilenced = (
-  { id, level }: Pick<Problem, 'id' | 'level'>,
-  silences: readonly Silence[],
-  now: number,
-): boolean => silences.some((one) => one.id === id && isActive(one, now) && (one.coversDown || level !== 'down'));
+export const isSilenced = ({ id, level }: Problem, silences: readonly Silence[]): boolean =>
+  silences.some((one) => one.id === id && (one.coversDown || level !== 'down'));
 
-export function splitSilenced<P extends Pick<Problem, 'id' | 'level'>>(
-  all: readonly P[],
+/** A lost node's message stands for the applications that it names, and so does its silence. */
+export function splitSilenced(
+  all: readonly Problem[],
   silences: readonly Silence[],
-  now: number,
-): { problems: P[]; silenced: P[] } {
-  const silenced = new Set(all.filter((problem) => isSilenced(problem, silences, now)));
+): { problems: Problem[]; silenced: Problem[] } {
+  const named = all.filter((problem) => isSilenced(problem, silences));
+  const downWithNode = new Set(named.flatMap(({ staysDown = [] }) => staysDown.map(subjectText)));
+  const followers = all.filter(
+    (one) => one.mayFollowLostNode && !one.needsDecision && downWithNode.has(subjectText(one.object)),
+  );
+  const silenced = new Set([...named, ...followers]);
   return { problems: all.filter((problem) => !silenced.has(problem)), silenced: [...silenced] };
 }

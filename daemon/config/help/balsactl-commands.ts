@@ -6,6 +6,7 @@ export const balsactlCommands: Readonly<Record<string, Readonly<Record<string, s
   'Find out what is wrong': {
     status: 'show whether the cluster and its pods are healthy',
     why: 'find out why something does not work, and what to do',
+    silence: 'silence a problem of status for a time',
     logs: 'print the logs of a pod or workload',
     events: 'list recent events',
     top: 'show the CPU and memory usage of nodes and pods',

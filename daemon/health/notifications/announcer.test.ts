@@ -31,9 +31,9 @@ function cluster() {
       },
     });
   };
-  const lasts = async (minutes, problems, isComplete = true) => {
+  const lasts = async (minutes, problems, isComplete = true, silenced = []) => {
     for (const end = state.time + minutes * 60_000; state.time < end; state.time += pollMs)
-      await state.announcer.observe({ problems, mayHide: () => !isComplete }).catch((error) => {
+      await state.announcer.observe({ problems, silenced, mayHide: () => !isComplete }).catch((error) => {
         if (!/no space|no answer/.test(error.message)) throw error;
       });
     return state.sent.splice(0);
@@ -41,6 +41,15 @@ function cluster() {
   newLeader();
   return { state, newLeader, lasts };
 }
+
+t.test('a silenced problem gets no all-clear, and is sent again if it outlasts its silence', async (t) => {
+  const { lasts } = cluster();
+  const web = workload('shop', 'web');
+  t.strictSame(await lasts(3, [web]), [`+${web.id}`]);
+  t.strictSame(await lasts(30, [], true, [web]), []);
+  t.strictSame(await lasts(3, [web]), [`+${web.id}`]);
+  t.strictSame(await lasts(3, [], true, [{ ...web, level: 'will-break' }]), [`-${web.id}`], 'the outage has ended');
+});
 
 t.test('a lasting problem is sent once within two minutes, and so is its end', async (t) => {
   const { lasts } = cluster();

@@ -93,6 +93,22 @@ export function afterSending(ledger: Ledger, { began, ended }: Changes, now: num
   };
 }
 
+/**
+ * A problem that is silenced is forgotten without an all-clear, so it is news again when its silence ends. Only a receiver
+ * to which ends are repeated is told, or its alert would fire on. An outage that has become a silenced warning does end.
+ */
+function withoutSilenced(ledger: Ledger, silenced: readonly Problem[], now: number): Ledger {
+  const keys = new Set(silenced.flatMap(timeKeys));
+  const forgotten = Object.values(ledger.open).filter((one) => keys.has(timeKey(one)));
+  if (forgotten.length === 0) return ledger;
+  const told = forgotten.filter(({ coveredBy }) => coveredBy === undefined);
+  return {
+    ...ledger,
+    open: Object.fromEntries(Object.entries(ledger.open).filter(([, one]) => !forgotten.includes(one))),
+    ended: [...(ledger.ended ?? []), ...told.map((problem) => ({ ...problem, endedAt: now }))],
+  };
+}
+
 /** Remembers since when each problem has been there, or gone. `elapsed` is a monotonic time. */
 export class ProblemTimes {
   readonly #cluster: string;
@@ -106,7 +122,8 @@ export class ProblemTimes {
   }
 
   /** Returns what is due to be sent, and the ledger with the changes that need no message. */
-  step(ledger: Ledger, observation: Observation, elapsed: number, now: number): Changes & { ledger: Ledger } {
+  step(stored: Ledger, observation: Observation, elapsed: number, now: number): Changes & { ledger: Ledger } {
+    const ledger = withoutSilenced(stored, observation.silenced ?? [], now);
     const { problems } = observation;
     const present = new Set(problems.flatMap(timeKeys));
     this.#follow([...present], elapsed);

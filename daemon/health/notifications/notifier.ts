@@ -131,10 +131,14 @@ export class Notifier {
     // An all-clear that the receiver refuses must not hold up the cluster's news.
     await this.#ofQuorum.observe({ problems: [], mayHide: () => false }).finally(async () => {
       if (!isLeader()) return;
-      const { problems, mayHide, isComplete } = await observe();
+      const { problems, silenced, mayHide, isComplete } = await observe();
       this.#ofCluster ??= this.#announcer(inStore(running.store, this.#receiver));
       // A receiver need not be told afterwards that it was down.
-      await this.#ofCluster.observe({ problems: problems.filter(({ kind }) => kind !== undeliveredKind), mayHide });
+      await this.#ofCluster.observe({
+        problems: problems.filter(({ kind }) => kind !== undeliveredKind),
+        silenced,
+        mayHide,
+      });
       if (isComplete) this.#soundAt = this.#clock.elapsed();
     });
   }

@@ -115,6 +115,20 @@ await t.test('a problem is sent with its cause and without a log, and so is its 
   t.notMatch(JSON.stringify(receiver.requests), /40321|hunter2|unseen/);
 });
 
+await t.test('a silenced problem is listed, and does not set the exit code', async (t) => {
+  const id = 'ingress/default/shop';
+  t.match(await said('silence', `${id}p`, '--for=1h'), `did you mean ${id}?`);
+  await server.balsactlOutput('silence', id, '--for=1h', '--level=will-break');
+  t.match(await server.balsactl('status'), { code: 1, stdout: 'which this silence does not cover' });
+  await server.balsactlOutput('silence', id, '--for=1h');
+  const { code, stdout } = await server.balsactl('status', '-o', 'json');
+  t.equal(code, 0);
+  t.match(JSON.parse(stdout), { silenced: [{ id }], silences: [{ id, level: 'down' }] });
+  t.match(stdout, 'SnapshotsOnOneDisk', 'nor does a warning');
+  await server.balsactlOutput('silence', id, '--end');
+  t.equal((await server.balsactl('status')).code, 1);
+});
+
 await t.test('setting a receiver tests it, and its URL stays secret', async (t) => {
   t.match(await said('config', 'set', 'notify-url=ntfy.sh/s3cr3t'), /^(?!.*s3cr3t).*begins with https/s);
   const wrong = await server.balsactl('config', 'set', `notify-url=${receiver.url}/absent/s3cr3t`);
