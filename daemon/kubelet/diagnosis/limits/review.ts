@@ -31,6 +31,8 @@ interface LastLook {
   /** Undefined while the run lasted. */
   readonly exitCode: number | undefined;
   readonly cpuTime: string;
+  /** The runtime's word for the run's state. */
+  readonly reason: string;
   readonly counters: Counters;
   /** The limit that this run has hit, and when the kernel last showed that. */
   readonly hit: Hit | undefined;
@@ -121,19 +123,22 @@ async function look(
   const before = last?.counters ?? (limits.isNew ? newPodCounters : undefined);
   const places = await placesOf(context, state, container, run, isFailing);
   const lastedMs = millisecondsOf(run.status.finishedAt - run.status.startedAt);
+  // containerd gives a container the reason OOMKilled at the first kill of any of its processes, and keeps it from then on.
+  const hasEndedByOom =
+    exitCode !== undefined && reason === 'OOMKilled' && (exitCode === 137 || ofThisRun?.reason !== reason);
   const found = await lookAt({
     container,
     podCgroup,
     ownCgroup: own === undefined ? undefined : cgroupAt(own, context.cgroups),
     places: await measure(places, propagatesMounts(state)),
     before: ofThisRun?.counters ?? (before && { ...before, ownFiles: 0, ownRefusals: 0 }),
-    isOomKilled: hasLostProcess || reason === 'OOMKilled',
+    isOomKilled: hasLostProcess || hasEndedByOom,
     mayLackRoom: exitCode !== undefined && exitCodesWithoutRoom.includes(exitCode),
     repeatsTaskLimit:
       last?.hit?.diagnosis.reason === 'ProcessLimitReached' && last.exitCode === exitCode && lastedMs < freshMs,
   });
   const hit = hitAfter(found, ofThisRun?.hit, exitCode !== undefined);
-  return { runId: id, exitCode, cpuTime, counters: found.counters, hit };
+  return { runId: id, exitCode, cpuTime, reason, counters: found.counters, hit };
 }
 
 async function reviewEnded(context: KubeletContext, state: PodState, container: Container, run: RuntimeContainer) {
