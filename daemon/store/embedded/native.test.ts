@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { MetaRecord, MetaResult } from '../../../proto/generated/balsa/store/sto
 import type { KeyValue, RangeRequest, WatchEvent, WatchRequest } from '../store.ts';
 import { encodeCommand, type NativeStore, openStore, type RequestKind } from './native.ts';
 import { proposalNumberOf } from './native-packing.ts';
+import { SpaceReclaim } from './space-reclaim.ts';
 
 /** The addon as JavaScript sees it: packed answers, errors, promises, watchers, two threads. Its semantics have their tests in C++. */
 
@@ -91,6 +93,34 @@ t.teardown(() => clearInterval(awake));
 
 const bytes = (text: string) => Buffer.from(text);
 const everything: RangeRequest = { key: bytes('\0'), rangeEnd: bytes('\0') };
+
+t.test('the space of compacted revisions is given back far below the quota', async (test) => {
+  const directory = directoryOf(test);
+  const store = openFor(test, directory);
+  const rewrites = test.capture(store, 'defragment', store.defragment);
+  const reclaim = new SpaceReclaim(store, directory, () => test.fail('no history is dropped early'));
+  const write = (times: number): void => {
+    for (let i = 0; i < times; i++) apply(store, 'put', putRequest(bytes('key'), randomBytes(256 << 10)));
+  };
+  const compact = (revision: number): Promise<void> => {
+    apply(store, 'compaction', intField(1, BigInt(revision)));
+    return reclaim.poll(0);
+  };
+  await reclaim.poll(0);
+
+  // As the API server does, each compaction keeps the revisions since the one before.
+  write(1);
+  const beforeBurst = store.state().revision;
+  write(80);
+  await compact(beforeBurst);
+  await compact(store.state().revision);
+  test.ok(store.stats().dbSize < 2 << 20, `${store.stats().dbSize} bytes are left`);
+
+  rewrites();
+  write(4);
+  await compact(store.state().revision);
+  test.equal(rewrites().length, 0, 'a little growth is not worth a rewrite');
+});
 
 t.test('put, get and range agree with a model, whatever the keys, values, leases and revisions', async (test) => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 3, max: 3 }).map((array) => Buffer.from(array));
