@@ -174,6 +174,12 @@ t.test('a lost node names the applications that it takes along, and stands for n
   );
 });
 
+t.test('the summary says whether the application still serves, and the cause names the pod', async (t) => {
+  const failing = on('a', podWith('web-1', { phase: 'Running' }, { owner: 'web' }));
+  t.match(await problemsOf([failing]), [{ summary: 'owner/web in shop is down', cause: /^pod web-1: / }]);
+  t.match(await problemsOf([failing, on('a', ready('web'))]), [{ summary: 'owner/web in shop has a failing pod' }]);
+});
+
 t.test('a drained node may be switched off', async (t) => {
   const drained = node('a', 'Unknown', { unschedulable: true });
   const ofDaemonSet = podWith('agent', {}, { metadata: { ownerReferences: [{ kind: 'DaemonSet' }] } });

@@ -291,6 +291,7 @@ export const podRule: ObjectRule<Pod> = {
     const { stranded } = placesOfApplications(facts);
     const onLostNodes = new Set([...stranded.values()].flat().map(subjectText));
     const explained = new Map<string, string>();
+    let serving: Set<string> | undefined;
     return (pod) => {
       const trouble = hasFailed(pod) && ownership.isReplaced(pod) ? undefined : podTrouble(pod, facts.now);
       if (trouble === undefined) return [];
@@ -302,8 +303,16 @@ export const podRule: ObjectRule<Pod> = {
       // The first pod speaks for its application, and finding a cause can take a look at every node.
       const cause = explained.get(key) ?? trouble.cause ?? podCause(pod, trouble, facts);
       explained.set(key, cause);
-      const problem = applicationProblem(application, { ...trouble, cause });
-      const summary = `${key}: ${application.kind === 'Pod' ? '' : `pod ${pod.metadata.name}: `}${trouble.reason}`;
+      const ofPod = application.kind === 'Pod' ? '' : `pod ${pod.metadata.name}: `;
+      const problem = applicationProblem(application, { ...trouble, cause: ofPod + cause });
+      serving ??= new Set(
+        facts
+          .list(resources.pods)
+          .filter((one) => isPodReady(one) && !podTrouble(one, facts.now))
+          .map((one) => subjectText(ownership.applicationOf(one))),
+      );
+      const isJob = ['Job', 'CronJob'].includes(application.kind);
+      const summary = `${key} ${isJob ? 'fails' : serving.has(key) ? 'has a failing pod' : 'is down'}`;
       // Its lost node's message names the application, or else another of its pods serves.
       return [
         {
