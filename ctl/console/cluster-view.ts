@@ -15,7 +15,7 @@ import { Mirror } from './mirror.ts';
 import { PortProbes } from './port-probes.ts';
 import { type ClusterUpdate, type Connection, type Health, plotSeconds, type Row, type Sample } from './protocol.ts';
 import { rowFacts } from './rows.ts';
-import { readServers } from './servers.ts';
+import { readExpiredCertificates, readServers } from './servers.ts';
 import { buildRows } from './topology.ts';
 
 export interface ClusterViewOptions {
@@ -33,6 +33,8 @@ type Parts = Pick<ClusterUpdate, 'connection' | 'namespaces' | 'servers' | 'prob
 /** Changes within this time reach the page as one message. */
 const batchMs = 250;
 const pollMs = 5000;
+/** The server lists all pods for each of these polls. */
+const certificatesPollMs = 120_000;
 /** Some causes depend on time alone, such as a pod that has been starting for too long. */
 const diagnosisMs = { afterChange: 1500, otherwise: 5000 };
 
@@ -68,10 +70,14 @@ export class ClusterView {
     });
     this.#shown = this.#mirrors.filter(({ resource }) => Object.hasOwn(rowFacts, resource.kind));
     void repeat(pollMs, signal, () => this.#measure());
+    let expired: readonly string[] = [];
+    void repeat(certificatesPollMs, signal, async () => {
+      expired = await readExpiredCertificates(client);
+    });
     void repeat(pollMs, signal, async () => {
       const { servers, stale } = await readServers(client, flags);
       this.#serverProblem = stale;
-      this.#set('servers', servers);
+      this.#set('servers', { ...servers, faults: [...servers.faults, ...expired] });
     });
   }
 

@@ -1,5 +1,6 @@
 import { Metadata } from '@grpc/grpc-js';
-import { judgeCluster } from '../../daemon/health/judge.ts';
+import { type Judgement, judgeCluster } from '../../daemon/health/judge.ts';
+import { isSilenced } from '../../daemon/health/silences.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
@@ -56,5 +57,19 @@ export async function readServers(
     if (!isForbidden(error))
       return { servers: { ...none, unavailable: failureText(error) }, stale: failureText(error) };
     return { servers: { ...none, unavailable: 'Seeing the servers takes the right to list all nodes and pods.' } };
+  }
+}
+
+/** The console watches no Secrets and no webhooks, so it takes their expired certificates from the server's judgement. */
+export async function readExpiredCertificates(client: ControlClient): Promise<string[]> {
+  try {
+    const { judgement, silences } = await call<StatusResponse>((done) => client.status({}, done));
+    // compat(0.5.0): A server of an earlier release does not run the rules.
+    const { problems = [] }: Partial<Judgement> = JSON.parse(judgement || '{}');
+    return problems
+      .filter((one) => one.kind === 'CertificateExpired' && one.level === 'down' && !isSilenced(one, silences))
+      .map(({ summary, cause }) => `${summary}: ${cause}`);
+  } catch {
+    return []; // `readServers` makes the same call, and says why it fails.
   }
 }
