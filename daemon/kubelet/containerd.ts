@@ -321,7 +321,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   };
   const end = async ({ removePods = false } = {}): Promise<void> => {
     if (!release()) return;
-    if (removePods) await endStuckShims(socket, logger).then(() => removeAllPods(`unix://${socket}`));
+    if (removePods) await removeAllPods(`unix://${socket}`);
     await supervisor.stop();
     await (removePods ? removeSocketNames : unlinkSocket)(socketNames);
     // With no containerd left, nobody else would ever end these.

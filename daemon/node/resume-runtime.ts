@@ -11,6 +11,8 @@ import { dockerProblem } from '../kubelet/docker/docker-api.ts';
 import { pauseImage } from '../kubelet/images/local-images.ts';
 import type { ContainerRuntime } from '../kubelet/runtime.ts';
 import { checkRuntime } from '../kubelet/runtime-check.ts';
+import { endStuckShims } from '../kubelet/shims/before-containerd-starts.ts';
+import { stopOrphanedContainers } from '../kubelet/shims/container-processes.ts';
 import { endShim, findShims } from '../kubelet/stray-shims.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -25,10 +27,10 @@ const cniDirectoriesInUse = (config: Config): ReturnType<typeof cniDirectoriesOf
 export const hasOwnContainerd = ({ dataDir }: Config): boolean =>
   ['config.toml', 'root'].some((name) => existsSync(join(dataDir, 'containerd', name)));
 
-/** Starts or adopts the node's containerd. */
-export function resumeContainerd(config: Config, logger: Logger): Promise<Containerd> {
+/** Starts or adopts the node's containerd, and ends the containers that it cannot stop because their shim is stuck or dead. */
+export async function resumeContainerd(config: Config, logger: Logger): Promise<Containerd> {
   const { dataDir, runDir } = config;
-  return startContainerd({
+  const containerd = await startContainerd({
     dataDir,
     runDir,
     pauseImage,
@@ -37,6 +39,11 @@ export function resumeContainerd(config: Config, logger: Logger): Promise<Contai
     ...cniDirectoriesInUse(config),
     logger: logger.child({ component: 'containerd' }),
   });
+  await endStuckShims(containerd.socket, logger);
+  const runtime = connectRuntime(containerd.endpoint);
+  if (!(await stopOrphanedContainers(runtime).finally(() => runtime.close())))
+    logger.warn('a container has outlived its shim, and SIGKILL does not end it');
+  return containerd;
 }
 
 interface Resumed {

@@ -41,9 +41,10 @@ export async function endStuckShims(socket: string, logger: Logger): Promise<voi
 
     logger.warn({ pid: shim.pid, fault }, 'a containerd shim is stuck: ending it and its containers');
     const containers = bundles.filter((id) => !isSandboxBundle(socket, id));
-    const pids = containers.flatMap((id) => initProcessOf(socket, id) ?? []);
-    for (const pid of pids) signalProcess(pid, 'SIGTERM');
-    await waitForExit(pids, graceMs);
+    const pids = (): number[] => containers.flatMap((id) => initProcessOf(socket, id) ?? []);
+    for (const pid of pids()) signalProcess(pid, 'SIGTERM');
+    await waitForExit(pids(), graceMs);
+    for (const pid of pids()) signalProcess(pid, 'SIGKILL');
     killShim(shim);
   };
   await Promise.all(shimsOf(socket).map(endIfStuck));

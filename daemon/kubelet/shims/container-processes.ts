@@ -2,12 +2,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
+import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { type CgroupHost, cgroupMount, podCgroupPaths } from '../../host/cgroup-names.ts';
 import { labels } from '../../host/container-labels.ts';
 import { own } from '../../lib/own-keys.ts';
 import { signalProcess, statOf } from '../../lib/processes.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { annotations } from '../container/labels.ts';
+import { cgroupHost } from '../containerd-config.ts';
 import { defaultGraceSeconds } from '../pods/grace-period.ts';
 import { minimumGraceSeconds } from '../pods/kill.ts';
 import type { Container, ContainerRuntime } from '../runtime.ts';
@@ -58,7 +60,7 @@ export interface StopOptions {
   readonly runtime: Pick<ContainerRuntime, 'imageConfig'>;
   readonly cgroups: CgroupHost;
   readonly maxGraceSeconds: number;
-  readonly signal: AbortSignal;
+  readonly signal?: AbortSignal;
 }
 
 /** Sends a container its stop signal, and SIGKILL after its grace period. Returns whether all its processes have ended. */
@@ -82,4 +84,11 @@ export async function stopProcesses(container: Container, options: StopOptions):
     return hasEnded();
   };
   return pollUntil(killAll, { intervalMs: pollIntervalMs, timeoutMs: killTimeoutMs, signal });
+}
+
+/** Stops the containers that have outlived their shim, while no kubelet runs. Returns whether all have ended. */
+export async function stopOrphanedContainers(runtime: ContainerRuntime): Promise<boolean> {
+  const options = { runtime, cgroups: cgroupHost(await runtime.cgroupDriver()), maxGraceSeconds: defaultGraceSeconds };
+  const exited = await runtime.listContainers({ state: { state: ContainerState.CONTAINER_EXITED } });
+  return (await Promise.all(exited.map((container) => stopProcesses(container, options)))).every(Boolean);
 }
