@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
-import { isRunning, signalProcess } from '../../../../daemon/lib/processes.ts';
+import { isRunning, signalProcess, statOf } from '../../../../daemon/lib/processes.ts';
 import { journalWriter, processesOfContainer } from '../../../harness/shims.ts';
 import { eventually } from '../../../harness/test-node.ts';
 import { type Activity, onNode, type Turn } from './activity.ts';
@@ -31,12 +31,14 @@ async function signalShims(turn: Turn, signal: NodeJS.Signals, reason: string): 
     return running(name, 0);
   };
 
+  const oldProcesses = new Map<number, string | undefined>();
   await server.kubectl(['create', 'namespace', namespace]);
   try {
     await kubectl('wait', '--for=create', 'serviceaccount/default');
     const names = ['a', 'b', 'c', 'alone'];
     const withOwnShim = { readinessProbe: { exec: { command: ['true'] }, periodSeconds: 60, timeoutSeconds: 20 } };
     const before = await Promise.all(names.map((name) => start(name, name === 'alone' ? withOwnShim : {})));
+    for (const { pid } of before) oldProcesses.set(pid, statOf(pid)?.startTime);
     for (const shim of new Set(before.map(({ shim }) => shim))) signalProcess(shim, signal);
 
     const [late] = await Promise.all([start('late'), ...names.map((name) => running(name, 1))]);
@@ -49,6 +51,9 @@ async function signalShims(turn: Turn, signal: NodeJS.Signals, reason: string): 
       assert.match(events, new RegExp(`process ${shim}\\b`));
     }
   } finally {
+    // The harness does not find a process that has outlived its shim.
+    for (const [pid, startTime] of oldProcesses)
+      if (statOf(pid)?.startTime === startTime) signalProcess(pid, 'SIGKILL');
     await server.kubectl(['delete', 'namespace', namespace, '--wait=false']);
   }
 }
