@@ -3,7 +3,8 @@ import { within } from '../../lib/bounded-wait.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { KeyedSemaphore } from '../../lib/semaphore.ts';
 
-export const removalSlots = 2 * availableParallelism();
+/** With one for each core, a pod that starts meanwhile still gets half a core. */
+export const removalSlots = Math.max(2, availableParallelism());
 /** A removal that takes longer gives up its slot: it may be waiting for a share, a CSI driver or a stuck shim. */
 export const slotTimeoutMs = 3000;
 
