@@ -183,6 +183,7 @@ export class Housekeeping {
     const logs = new LogRotation(runtime, settings.logs);
     return [
       { name: 'logs', everyMs: 10_000, offline: true, overlaps: true, run: () => logs.rotate() },
+      { name: 'fast logs', everyMs: 2000, offline: true, overlaps: true, run: () => logs.rotateFastLogs() },
       { name: 'log compression', everyMs: 10_000, offline: true, run: () => logs.compress(this.#stopping.signal) },
     ];
   }

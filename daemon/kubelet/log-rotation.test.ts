@@ -47,6 +47,20 @@ t.test('a long log is moved aside, older ones are compressed, the oldest go', as
   t.equal(readFileSync(logPath, 'utf8'), 'fourth long text', 'put back');
 });
 
+t.test('a log that fills quickly is rotated between the checks of all logs, until it slows down', async (t) => {
+  const { rotation, logPath, files } = await node(t, 5);
+  writeFileSync(logPath, long);
+  await rotation.rotate();
+  writeFileSync(logPath, long);
+  await rotation.rotateFastLogs();
+  t.equal(files().length, 3);
+
+  for (let call = 0; call < 20; call++) await rotation.rotateFastLogs();
+  writeFileSync(logPath, long);
+  await rotation.rotateFastLogs();
+  t.equal(files().length, 3);
+});
+
 t.test('after the clock was set back, the newest file still sorts last', async (t) => {
   const { rotation, logPath, files } = await node(t, 3);
   for (const suffix of ['', '.20300101-235959']) writeFileSync(logPath + suffix, long);

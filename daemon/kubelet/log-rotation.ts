@@ -34,6 +34,9 @@ function nextStamp(now: Date, newest = ''): string {
   return time.toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);
 }
 
+/** How many calls of `rotateFastLogs` check a log after its last rotation. */
+const extraChecks = 10;
+
 const sizeOf = (log: string): Promise<number | undefined> => stat(log).then(({ size }) => size, ifMissing(undefined));
 
 /**
@@ -47,10 +50,12 @@ export class LogRotation {
   readonly #limits: LogLimits;
   /** By the ID of a running container. Spares asking the runtime for each path every time. */
   readonly #logPaths = new Map<string, string>();
-  /** The IDs of the containers that a call of `rotate` is busy with. */
+  /** The IDs of the containers whose logs are being checked. */
   readonly #busy = new Set<string>();
   /** The logs that may have rotated files to compress. */
   readonly #uncompressed = new Set<string>();
+  /** By the ID of a container whose log was rotated lately. */
+  readonly #extraChecksLeft = new Map<string, number>();
 
   constructor(runtime: ContainerRuntime, limits: LogLimits) {
     this.#runtime = runtime;
@@ -61,8 +66,27 @@ export class LogRotation {
   async rotate(now: Date = new Date()): Promise<void> {
     const running = new Set((await this.#runtime.listContainers({ state: { state: 1 } })).map(({ id }) => id));
     for (const id of this.#logPaths.keys()) if (!running.has(id)) this.#logPaths.delete(id);
+    await this.#checkAll([...running], now);
+  }
 
-    const checks = [...running]
+  /**
+   * Checks only the logs that were rotated lately, and so can be called more often than `rotate`. A log that fills
+   * within seconds would otherwise grow to many times its limit, and so would each of its rotated files.
+   */
+  async rotateFastLogs(now: Date = new Date()): Promise<void> {
+    const fast = [...this.#extraChecksLeft];
+    for (const [id, left] of fast) {
+      if (left > 1) this.#extraChecksLeft.set(id, left - 1);
+      else this.#extraChecksLeft.delete(id);
+    }
+    await this.#checkAll(
+      fast.map(([id]) => id),
+      now,
+    );
+  }
+
+  async #checkAll(ids: readonly string[], now: Date): Promise<void> {
+    const checks = ids
       .filter((id) => !this.#busy.has(id))
       .map((id) => {
         this.#busy.add(id);
@@ -121,5 +145,6 @@ export class LogRotation {
       await rename(aside, log);
       throw error;
     }
+    this.#extraChecksLeft.set(id, extraChecks);
   }
 }
