@@ -135,6 +135,13 @@ async function admit(
   };
 }
 
+/** An unmount that the kubelet's stop has interrupted is no failure. */
+const failedUnmountWarner =
+  (events: Pick<KubeletEvents, 'pod'>, pod: Pod | undefined, signal: AbortSignal | undefined) =>
+  (message: string): void => {
+    if (pod !== undefined && !signal?.aborted) events.pod(pod, 'Warning', 'FailedUnmount', message);
+  };
+
 export function createVolumeManager(
   paths: KubeletPaths,
   sources: VolumeSources,
@@ -245,10 +252,7 @@ export function createVolumeManager(
       mountedPods.delete(uid);
       claims.delete(uid);
       singleWriters.release(uid);
-      const warn = (message: string): void => {
-        if (pod !== undefined && !signal?.aborted) events.pod(pod, 'Warning', 'FailedUnmount', message);
-      };
-      await tearDownAll(paths, plugins, uid, metrics, warn, signal);
+      await tearDownAll(paths, plugins, uid, metrics, failedUnmountWarner(events, pod, signal), signal);
     },
   };
 }
