@@ -19,7 +19,8 @@ import { shieldHost, Testbed } from './common/testbed.ts';
 import { linkBytes, megabytesADay, mountCountedDisk } from './node/idle-costs.ts';
 import { startPods } from './node/pods.ts';
 
-const options = new Options(['seconds', 'pods']);
+const options = new Options(['seconds', 'pods', 'only']);
+const parts = options.choices('only', ['bytes', 'notifications']);
 const seconds = options.count('seconds', sized(600, 2));
 const podCount = options.count('pods', sized(100, 1));
 const settleMs = sized(60_000, 0);
@@ -92,5 +93,5 @@ async function measureNotifications(scope: Scope): Promise<void> {
   printRow(['% of a core', ...[off[1], on[1], on[1] - off[1], 0.1].map(figure)]);
 }
 
-await withCleanUp(countBytes);
-await withCleanUp(measureNotifications);
+if (parts.has('bytes')) await withCleanUp(countBytes);
+if (parts.has('notifications')) await withCleanUp(measureNotifications);
