@@ -20,6 +20,7 @@ t.test("what balsad has not made is the administrator's, at any depth that the m
     }
   };
   await loadOrCreatePki(config);
+  write('containerd/exit-codes/id');
   write('store/db/1.sst', 'containerd/containerd.log.1', 'kubelet/pods/uid/file', 'pki/kubelet.crt.new', 'audit.log');
   t.same(found(), { files: [], cas: [], links: [] });
 

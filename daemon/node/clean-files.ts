@@ -10,7 +10,7 @@ import { ownEntries } from './data-directory.ts';
 
 /** balsad's entries in those of its directories that may also hold the administrator's. `pki/` has its own list. */
 const ownEntriesIn: Readonly<Record<string, RegExp>> = {
-  containerd: /^(root|crun|config\.toml|containerd\.log(\.\d)?|last-good-drop-ins\.json)(\.new)?$/,
+  containerd: /^(root|crun|exit-codes|config\.toml|containerd\.log(\.\d)?|last-good-drop-ins\.json)(\.new)?$/,
   kubelet:
     /^(pods|plugins|plugins_registry|device-plugins|pod-resources|write-check|copy-marker|image-(pulls|imports)|local-(path-\w+|volumes)|(image-layers|(imported|pulled)-images|prepared-claims)\.json)(\.new)?$/,
   cni: /^(networks|net\.d|wireguard\.(key|conf))(\.new)?$/,
