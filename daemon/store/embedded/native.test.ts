@@ -100,7 +100,7 @@ t.test('the space of compacted revisions is given back far below the quota', asy
   const rewrites = test.capture(store, 'defragment', store.defragment);
   const reclaim = new SpaceReclaim(store, directory, () => test.fail('no history is dropped early'));
   const write = (times: number): void => {
-    for (let i = 0; i < times; i++) apply(store, 'put', putRequest(bytes('key'), randomBytes(256 << 10)));
+    for (let i = 0; i < times; i++) apply(store, 'put', putRequest(bytes('key'), randomBytes(1 << 20)));
   };
   const compact = (revision: number): Promise<void> => {
     apply(store, 'compaction', intField(1, BigInt(revision)));
@@ -111,10 +111,10 @@ t.test('the space of compacted revisions is given back far below the quota', asy
   // As the API server does, each compaction keeps the revisions since the one before.
   write(1);
   const beforeBurst = store.state().revision;
-  write(80);
+  write(66);
   await compact(beforeBurst);
   await compact(store.state().revision);
-  test.ok(store.stats().dbSize < 2 << 20, `${store.stats().dbSize} bytes are left`);
+  test.ok(store.stats().dbSize < 4 << 20, `${store.stats().dbSize} bytes are left`);
 
   rewrites();
   write(4);

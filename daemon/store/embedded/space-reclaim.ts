@@ -6,8 +6,11 @@ const shares = { begin: 0.6, growth: 0.05, urgent: 0.85 } as const;
 /** Deletions free nothing until their history is dropped, so a store that does not grow is tried again, too. */
 const repeatMs = { urgent: 60_000, otherwise: 15 * 60_000 } as const;
 
-/** How far the files may grow beyond their size after the last rewrite. So rewrites cost in proportion to what clients write. */
-const slack = { factor: 1.5, bytes: 16 << 20 } as const;
+/**
+ * How far the files may grow beyond their size after the last rewrite. So rewrites cost in proportion to what clients
+ * write. The bytes are many because a rewrite also copies the Raft log, which may hold 256 MiB of large objects.
+ */
+const slack = { factor: 1.5, bytes: 64 << 20 } as const;
 
 const never = { bytes: 0, at: Number.NEGATIVE_INFINITY };
 
