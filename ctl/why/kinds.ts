@@ -3,7 +3,7 @@ import { own } from '../../daemon/lib/own-keys.ts';
 import { checkAutoscaler } from './checks/autoscaler.ts';
 import { checkClaim, claimState } from './checks/claim.ts';
 import { withComponents } from './checks/components.ts';
-import { checkConditions } from './checks/conditions.ts';
+import { checkApiService, checkConditions } from './checks/conditions.ts';
 import { checkFinalizers } from './checks/finalizers.ts';
 import { checkBackendTlsPolicy, checkGateway, checkListenerSet, checkRoute } from './checks/gateway.ts';
 import { checkCertificateDates } from './checks/health-rules.ts';
@@ -68,6 +68,7 @@ const kinds: Readonly<Record<string, Kind>> = {
     covers: 'class, rules, TLS Secrets and backends',
     state: ingressState,
   },
+  'apiregistration.k8s.io/APIService': { check: checkApiService, covers: 'availability' },
   'helm.sh/Release': { check: checkRelease, covers: 'state and objects', state: releaseState },
   'helm.cattle.io/HelmChart': { check: allOf(checkConditions, followChartRelease), covers: 'conditions and release' },
   'gateway.networking.k8s.io/Gateway': { check: checkGateway, covers: 'class and listeners' },

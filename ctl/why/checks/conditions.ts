@@ -1,8 +1,12 @@
 import type { AnyCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { APIService } from '../../../daemon/apimachinery/types/apiregistration-v1.ts';
+import { commandText } from '../../../daemon/health/problem.ts';
+import { mayBeStarting } from '../../../daemon/health/rules/api-services.ts';
 import { stepForReason } from '../advice.ts';
 import type { Finding } from '../explanation.ts';
+import type { Check } from '../walk.ts';
 
 export type Condition = AnyCondition & { readonly observedGeneration?: number };
 
@@ -31,6 +35,22 @@ export function failing(object: KubernetesObject, conditions: readonly Condition
     };
   });
 }
+
+export const checkApiService: Check<APIService> = (service, { facts }) =>
+  checkConditions(service).map((finding) => ({
+    ...finding,
+    ...(mayBeStarting(service, facts.now) && { severity: 'waiting' }),
+    next: 'repair its server, or delete the APIService if its add-on was removed',
+    ...(service.spec?.service && {
+      command: commandText([
+        'balsactl',
+        'why',
+        `service/${service.spec.service.name}`,
+        '-n',
+        `${service.spec.service.namespace}`,
+      ]),
+    }),
+  }));
 
 /** The fallback for kinds without checks of their own. */
 export const checkConditions = (object: KubernetesObject): Finding[] =>

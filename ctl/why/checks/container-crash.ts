@@ -1,5 +1,6 @@
 import { stableMs } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { isAboutToRestart } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Finding, warning } from '../explanation.ts';
 import { explainOutput, explainRunning, lastingRules } from '../output/index.ts';
@@ -43,6 +44,8 @@ export const crashed: Check<Subject> = (subject, walk) => {
     const next = `${hint}keep its program in the foreground, or run it as a Job`;
     return { ...found, id: 'ContainerExits', summary, ...changeTemplate(pod, walk, next) };
   }
+  if (isAboutToRestart(pod, status, walk.facts.now))
+    return { ...found, id: 'Restarted', severity: 'waiting', summary: `${title} restarts after ${exitText(run)}` };
   const warnings = ['ImageArchitectureMismatch', 'ArgumentListTooLong'].map(
     (reason) => eventOf(subject, walk, reason, /^/)?.message ?? '',
   );
@@ -74,7 +77,10 @@ export const restartedLately: Check<Subject> = (subject, walk) => {
   };
   const read = () => facts.logTail(subject.pod, subject.spec.name, true, { tailLines: searchedLines });
   const explained = explainOutput(restarted, subject, facts.quietly(read), walk, lastingRules);
-  return withLimit(explained, limitAtEnd(subject, run), subject, walk);
+  const found = withLimit(explained, limitAtEnd(subject, run), subject, walk);
+  // One restart is no warning, unless its cause is known to be still there.
+  const isLone = found === restarted && subject.status.restartCount === 1 && run.reason !== 'OOMKilled';
+  return isLone ? { ...found, warns: undefined } : found;
 };
 
 /** Errors that show that a program lacks something. The word "error" alone is as often about a client. */

@@ -7,6 +7,7 @@ import {
 } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { isWarmingUp } from '../../../daemon/health/rules/progress.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type CauseId, type Finding, type Step, warning } from '../explanation.ts';
 import { explainRunning } from '../output/index.ts';
@@ -15,7 +16,7 @@ import { age, since, some } from '../words.ts';
 import { limitAtEnd, withLimit, withLimitNow } from './container-limits.ts';
 import { eventOf, failedRun, logsCommand, restarts, type Subject } from './container-subject.ts';
 import { diagnosisText, fieldText } from './diagnosis.ts';
-import { changeTemplate } from './pod-owner.ts';
+import { changeTemplate, topOwner } from './pod-owner.ts';
 import {
   allowanceMs,
   declaredPorts,
@@ -218,7 +219,11 @@ export const notReady: Check<Subject> = (subject, walk) => {
     ...stepFor(subject, walk, field, diagnosis),
   };
   if (isDecisive || hasOtherPort) return unready;
-  return withLimitNow(explainRunning(unready, subject, walk), subject, walk);
+  const explained = withLimitNow(explainRunning(unready, subject, walk), subject, walk);
+  const { pod } = subject;
+  if (explained !== unready || evidence.length > 0 || !isWarmingUp(pod, topOwner(pod, walk.facts), walk.facts.now))
+    return explained;
+  return { ...unready, severity: 'waiting', summary: `${title} has not passed its ${kind} probe yet${probe}` };
 };
 
 /** A probe that cannot be carried out neither fails nor succeeds, so a liveness probe then guards nothing. */

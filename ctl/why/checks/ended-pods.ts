@@ -1,14 +1,11 @@
 /** The pods of a workload that a node has rejected or evicted. They were replaced, and matter only if their successors fare no better. */
 import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { keepsBeingEvicted } from '../../../daemon/health/rules/evictions.ts';
 import { type Cause, warning } from '../explanation.ts';
 import type { Walk } from '../walk.ts';
-import { since } from '../words.ts';
 import { followPods } from './pod.ts';
 import { openWarnings } from './warning-events.ts';
-
-/** More evictions of new pods than there are replicas, within this time, are a loop. */
-const loopMs = 600_000;
 
 const createdAt = ({ metadata }: Pod): string => metadata.creationTimestamp ?? '';
 
@@ -29,8 +26,9 @@ export function followEndedPods(
 ): Cause[] {
   const { facts } = walk;
   const ended = owned.filter((pod) => isPodTerminal(pod) && pod.status?.reason && !pod.metadata.deletionTimestamp);
-  const evicted = ended.filter((pod) => pod.status?.reason === 'Evicted' && since(createdAt(pod), facts) < loopMs);
-  const goesOn = evicted.length > Math.max(1, wanted) || (ready < wanted && areRejectedAgain(ended, owned));
+  const goesOn = keepsBeingEvicted(owned, wanted, facts.now) || (ready < wanted && areRejectedAgain(ended, owned));
   const telling = ended.filter((pod) => ready < wanted || openWarnings(pod, facts).length > 0);
-  return followPods(telling, walk).map((cause) => (goesOn ? cause : { ...cause, ...warning }));
+  const isOver = ready >= wanted && ended.length === 1;
+  const weight = isOver ? ({ severity: 'note' } as const) : warning;
+  return followPods(telling, walk).map((cause) => (goesOn ? cause : { ...cause, ...weight }));
 }

@@ -4,10 +4,11 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { jobs } from '../../../daemon/apimachinery/types/resources.ts';
+import { isAboutToRetry } from '../../../daemon/health/rules/progress.ts';
 import { failureOf, isComplete } from '../../../daemon/health/rules/workloads.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type Cause, isRemark, isTrouble, warning } from '../explanation.ts';
+import { type Cause, isFault, isRemark, isTrouble, warning } from '../explanation.ts';
 import { createCommand, patchCommand } from '../remedies.ts';
 import { hideSecretValues } from '../secret-values.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
@@ -72,6 +73,8 @@ const running: Check<Job> = (job, walk) => {
         .filter(isTrouble)
         .map((cause) => ({ ...cause, ...warning })),
     ];
+  if (isAboutToRetry(ownedPods(job, walk) ?? [], walk.facts.now))
+    return lastFailedAttempt(job, walk).map((cause) => (isFault(cause) ? { ...cause, severity: 'waiting' } : cause));
   return firstOf<Job>(checkLastCreate, lastFailedAttempt)(job, walk);
 };
 

@@ -8,11 +8,12 @@ import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/policy-v1.ts';
 import { poddisruptionbudgets, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems, readinessWord } from '../../../daemon/health/rules/node-conditions.ts';
+import { flappingOf } from '../../../daemon/health/rules/node-warnings.ts';
 import { isMissed, isOffOnPurpose, isOutOfService } from '../../../daemon/health/rules/workloads.ts';
 import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';
-import { type Finding, isFault, type Step } from '../explanation.ts';
+import { type Finding, isFault, type Step, warning } from '../explanation.ts';
 import { uncordonCommand } from '../remedies.ts';
 import { allOf, type Check } from '../walk.ts';
 import { age, count, editCommand, shortName, some } from '../words.ts';
@@ -73,7 +74,12 @@ const words: Readonly<Record<string, Words>> = {
     next: 'when its maintenance is over, uncordon it',
     command: uncordonCommand(node.metadata.name ?? ''),
   }),
-  TooManyPods: () => ({ id: 'NodeProblem', summary: 'the node is full', next: 'raise its --max-pods, or add a node' }),
+  TooManyPods: () => ({
+    id: 'NodeProblem',
+    ...warning,
+    summary: 'the node is full',
+    next: 'raise its --max-pods, or add a node',
+  }),
   PodRangeFull: () => ({
     id: 'NodeProblem',
     summary: 'the node has no address left for a pod',
@@ -152,7 +158,15 @@ const failover: Check<Node> = (node, { facts, start }) => {
   }));
 };
 
-export const checkNode = allOf(problems, failover, checkNodeComponents, blockedDrain);
+const flapping: Check<Node> = (node, { facts }) =>
+  flappingOf(node, facts.now).map(({ cause }) => ({
+    id: 'NodeProblem',
+    ...warning,
+    summary: cause,
+    ...onThatNode('check its cable, Wi-Fi and power supply; '),
+  }));
+
+export const checkNode = allOf(problems, flapping, failover, checkNodeComponents, blockedDrain);
 
 export const nodeState = (node: Node): string => readinessWord(nodeProblems(node));
 

@@ -3,7 +3,8 @@ import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apim
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { hasCompleted, podGraceMs, startingMs } from '../../../daemon/health/rules/pod-trouble.ts';
+import { hasCompleted } from '../../../daemon/health/rules/pod-trouble.ts';
+import { podGraceMs, startingMs } from '../../../daemon/health/rules/progress.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';

@@ -2,7 +2,7 @@ import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { awaitsClaim } from '../../../daemon/apimachinery/resource-claims.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { podGraceMs } from '../../../daemon/health/rules/pod-trouble.ts';
+import { podGraceMs } from '../../../daemon/health/rules/progress.ts';
 import { type Refusal, refusalLines, volumeSpaceAdvice } from '../../scheduling/objections.ts';
 import { refusalsOf } from '../../scheduling/simulation.ts';
 import { type Advice, adviceFor } from '../advice.ts';

@@ -8,7 +8,7 @@ import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
 import { countsOf, isWorkload, troubleOf } from '../../../daemon/health/rules/workloads.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
-import { type Finding, isFault, isRemark, type Step, warning } from '../explanation.ts';
+import { type Finding, isFault, isRemark, type Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { commandLikePatch } from '../remedies.ts';
 import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
@@ -117,7 +117,7 @@ const noEligibleNode: Check<DaemonSet> = (set) => {
   const selector = labelText(set.spec?.template.spec?.nodeSelector);
   return {
     id: 'NoEligibleNode',
-    ...warning,
+    severity: 'note',
     summary: `no node matches its ${selector ? `nodeSelector ${selector}` : 'node affinity'} and tolerations`,
     next: 'if it should run, label a node or correct the template',
     command: editCommand(set),

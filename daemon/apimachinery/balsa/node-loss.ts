@@ -54,3 +54,13 @@ export const reportsShutdown = (node: Node): boolean =>
 export const absenceAnnotation = 'balsa.io/absence';
 
 export const absenceOf = (node: Node): string | undefined => node.metadata.annotations?.[absenceAnnotation];
+
+/** When the machine was last agreed to be down, without a cordon or a shutdown: times, separated by commas. */
+export const lossesAnnotation = 'balsa.io/losses';
+export const maxRecordedLosses = 3;
+export const lossWindowMs = 1_800_000;
+
+export const recentLossesOf = (node: Node, now: number): string[] =>
+  (node.metadata.annotations?.[lossesAnnotation] ?? '')
+    .split(',', maxRecordedLosses)
+    .filter((time) => Math.abs(now - Date.parse(time)) < lossWindowMs);

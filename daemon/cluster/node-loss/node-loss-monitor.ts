@@ -1,5 +1,14 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { isSuspectedDown, type NodeLoss, nodeLossCondition, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import {
+  isSuspectedDown,
+  lossesAnnotation,
+  maxRecordedLosses,
+  type NodeLoss,
+  nodeLossCondition,
+  nodeLossOf,
+  recentLossesOf,
+  reportsShutdown,
+} from '../../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
@@ -266,13 +275,21 @@ export class NodeLossMonitor {
   }
 
   async #write(name: string, verdict: readonly NodeCondition[]): Promise<void> {
-    const { client } = this.#options;
+    const { client, clock } = this.#options;
     const node = await client.get(nodes, { name });
     const others = node.status?.conditions?.filter(({ type }) => type !== nodeLossCondition) ?? [];
     // Scripts read the last condition as Ready.
     const status = { ...node.status, conditions: [...verdict, ...others] };
-    await client.update(nodes, { ...node, status }, { subresource: 'status' });
+    const metadata = verdict[0]?.reason === 'MachineUnreachable' ? withLoss(node, clock.now()) : node.metadata;
+    await client.update(nodes, { ...node, metadata, status }, { subresource: 'status' });
   }
+}
+
+/** Records the loss, by which the health rules see that a node flaps. Maintenance and a reboot do not count. */
+function withLoss(node: Node, now: number): Node['metadata'] {
+  if (nodeLossOf(node) !== undefined || node.spec?.unschedulable || reportsShutdown(node)) return node.metadata;
+  const losses = [...recentLossesOf(node, now), formatTime(new Date(now))].slice(-maxRecordedLosses);
+  return { ...node.metadata, annotations: { ...node.metadata.annotations, [lossesAnnotation]: losses.join() } };
 }
 
 /** The leader's own node, and others at random, so that no agent is always asked. */

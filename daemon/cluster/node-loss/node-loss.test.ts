@@ -1,5 +1,5 @@
 import t from 'tap';
-import { nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import { lossesAnnotation, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
 import { leases, nodes } from '../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
@@ -88,6 +88,25 @@ t.test('a dead machine is declared, and stays so if it comes back without its po
   t.strictSame(await cluster.pass(30), ['n2 MachineUnreachable'], 'rebooted without balsad, under a new leader');
   cluster.rebooted.clear();
   t.strictSame(await cluster.pass(11), []);
+});
+
+t.test("a machine's last losses are recorded, but no restart of balsad and no maintenance", async (t) => {
+  const { client, dead, stopped, pass } = await startCluster(t, 3);
+  const lossesAfter = async (absent: Set<unknown>): Promise<number> => {
+    absent.add('n2');
+    await pass(20);
+    absent.clear();
+    await pass(11);
+    return (await client.get(nodes, { name: 'n2' })).metadata.annotations?.[lossesAnnotation]?.split(',').length ?? 0;
+  };
+  const cordon = async (unschedulable: boolean) =>
+    client.update(nodes, { ...(await client.get(nodes, { name: 'n2' })), spec: { unschedulable } });
+
+  t.equal(await lossesAfter(stopped), 0);
+  await cordon(true);
+  t.equal(await lossesAfter(dead), 0);
+  await cordon(false);
+  for (const expected of [1, 2, 3, 3]) t.equal(await lossesAfter(dead), expected);
 });
 
 for (const leader of ['n0', 'a server without a Node']) {

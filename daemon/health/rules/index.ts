@@ -1,7 +1,10 @@
 // All rules. If several find a problem with the same ID and level, the first one words it.
 import type { ObjectRule, ServerRule } from '../rule.ts';
+import { apiServiceRule } from './api-services.ts';
+import { blockedCronJobs } from './blocked-cronjobs.ts';
 import { certificateRules } from './certificates.ts';
 import { componentRule } from './components.ts';
+import { nodeWarnings } from './node-warnings.ts';
 import { lostNodeRule, nodeRule } from './nodes.ts';
 import { routeRules } from './routes.ts';
 import { pluginRule, readinessRule, storeRule } from './servers.ts';
@@ -28,4 +31,7 @@ export const objectRules: readonly ObjectRule[] = [
   ...routeRules,
   volumeSpace,
   ...certificateRules,
+  blockedCronJobs,
+  apiServiceRule,
+  nodeWarnings,
 ];

@@ -13,9 +13,10 @@ import { statusesOf } from '../../apimachinery/pod-containers.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { nodes, persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
+import { nodes, persistentvolumeclaims, storageclasses } from '../../apimachinery/types/resources.ts';
 import { isName, oneWord, timeOf } from '../problem.ts';
 import type { ObjectFacts } from '../rule.ts';
+import { hasFailedOnce, isAboutToRestart, podGraceMs, startingMs } from './progress.ts';
 import { recurringCrashesOf } from './recurring-crash.ts';
 
 export interface Trouble {
@@ -27,11 +28,6 @@ export interface Trouble {
   readonly cause?: string;
   readonly since?: number | undefined;
 }
-
-/** How long a pod may take to start, beyond what its probes allow, or to stop, beyond its grace period. */
-export const podGraceMs = 30_000;
-/** How long a pod whose sandbox and volumes are ready may pull its images and run its init containers. */
-export const startingMs = 600_000;
 
 export const createdAt = ({ metadata }: KubernetesObject): number => timeOf(metadata?.creationTimestamp);
 export const hasFailed = (pod: Pod): boolean => pod.status?.phase === 'Failed';
@@ -45,11 +41,13 @@ export const isFinishedShell = (pod: Pod): boolean =>
 
 export const hasCompleted = (pod: Pod): boolean => pod.status?.phase === 'Succeeded' || isFinishedShell(pod);
 
-/** A container that runs again after its own failure gets no new time to start. One that a reboot has ended does. */
+/** A container that keeps failing gets no new time to start. One that has failed once, or that a reboot has ended, does. */
 function isStarting(pod: Pod, now: number): boolean {
-  const starts = statusesOf(pod).flatMap(({ name, state, lastState }) => {
+  const starts = statusesOf(pod).flatMap((status) => {
+    if (isAboutToRestart(pod, status, now)) return now;
+    const { name, state, lastState } = status;
     const ended = lastState?.terminated?.reason;
-    if (!state?.running || (ended !== undefined && !ended.endsWith('Unknown'))) return [];
+    if (!state?.running || (ended !== undefined && !ended.endsWith('Unknown') && !hasFailedOnce(status))) return [];
     const { startupProbe: startup, readinessProbe: readiness } =
       pod.spec.containers.find((container) => container.name === name) ?? {};
     const startupSeconds = (startup?.failureThreshold ?? 0) * (startup?.periodSeconds ?? 0);
@@ -84,6 +82,7 @@ export function podTrouble(pod: Pod, now: number): Trouble | undefined {
   if (isPodReady(pod)) return ofCrashes;
 
   const stopped = statusesOf(pod)
+    .filter((one) => !isAboutToRestart(pod, one, now))
     .map(({ state }) => state?.waiting ?? state?.terminated)
     .find((state) => state?.reason && !['ContainerCreating', 'PodInitializing', 'Completed'].includes(state.reason));
   const scheduled = findCondition(status?.conditions, 'PodScheduled');
@@ -99,16 +98,26 @@ export function podTrouble(pod: Pod, now: number): Trouble | undefined {
   };
 }
 
+/** A claim that waits for its first consumer is unbound because its pod has no node, and not the other way round. */
+function claimFault(namespace: string | undefined, name: string, facts: ObjectFacts): string | undefined {
+  if (!facts.isKnown(persistentvolumeclaims)) return undefined;
+  const claim = facts.get(persistentvolumeclaims, namespace, name);
+  if (claim === undefined) return 'does not exist';
+  if (claim.status?.phase !== 'Pending' || !facts.isKnown(storageclasses)) return undefined;
+
+  const { storageClassName } = claim.spec;
+  const storageClass = storageClassName ? facts.get(storageclasses, undefined, storageClassName) : undefined;
+  if (storageClassName && storageClass === undefined) return 'has no volume, and its StorageClass does not exist';
+  return storageClass?.volumeBindingMode === 'WaitForFirstConsumer' ? undefined : 'has no volume';
+}
+
 function whyUnscheduled(pod: Pod, facts: ObjectFacts): string {
   const { volumes = [], tolerations, schedulingGates } = pod.spec;
   if (schedulingGates?.length) return 'a scheduling gate holds it back';
-  const missing = volumes
-    .flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [])
-    .find(
-      (name) =>
-        facts.isKnown(persistentvolumeclaims) && !facts.get(persistentvolumeclaims, pod.metadata.namespace, name),
-    );
-  if (missing !== undefined) return `its claim ${isName(missing) ? `${missing} ` : ''}does not exist`;
+  for (const name of volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [])) {
+    const fault = claimFault(pod.metadata.namespace, name, facts);
+    if (fault !== undefined) return `its claim ${isName(name) ? `${name} ` : ''}${fault}`;
+  }
   if (!facts.isKnown(nodes)) return 'no node can take it';
 
   const matching = facts.list(nodes).filter((node) => nodeMatchesPod(pod, node));

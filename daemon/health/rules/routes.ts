@@ -11,7 +11,8 @@ import { groupBy } from '../../lib/group-by.ts';
 import { own } from '../../lib/own-keys.ts';
 import { isName } from '../problem.ts';
 import type { ObjectRule, Source } from '../rule.ts';
-import { createdAt, podGraceMs } from './pod-trouble.ts';
+import { createdAt } from './pod-trouble.ts';
+import { podGraceMs } from './progress.ts';
 import { applicationProblem, countsOf, type Workload, workloadSources } from './workloads.ts';
 
 interface Backend {

@@ -155,6 +155,16 @@ t.test('a pod without a node has a cause', async (t) => {
   t.match(await causeWith({}, node('a', 'True', { unschedulable: true })), 'cordoned');
   t.match(await causeWith({}, node('a', 'True', { taints: [{ key: 'k', effect: 'NoSchedule' }] })), 'taint');
   t.match(await causeWith({ volumes: [{ persistentVolumeClaim: { claimName: 'db' } }] }), 'claim db does not exist');
+
+  const mounting = { volumes: [{ persistentVolumeClaim: { claimName: 'db' } }] };
+  const claim = object('PersistentVolumeClaim', 'db', {
+    spec: { storageClassName: 'c' },
+    status: { phase: 'Pending' },
+  });
+  const classOf = (volumeBindingMode) => ({ kind: 'StorageClass', metadata: { name: 'c' }, volumeBindingMode });
+  t.match(await causeWith(mounting, claim), 'claim db has no volume, and its StorageClass does not exist');
+  t.equal(await causeWith(mounting, claim, classOf('Immediate')), 'its claim db has no volume');
+  t.notMatch(await causeWith(mounting, claim, classOf('WaitForFirstConsumer')), 'claim');
 });
 
 t.test('a lost node names the applications that it takes along, and stands for no other', async (t) => {

@@ -17,7 +17,9 @@ import * as resources from '../../apimachinery/types/resources.ts';
 import { groupBy } from '../../lib/group-by.ts';
 import { askWhy, isName, oneWord, type Problem, type Subject, subjectText, timeOf } from '../problem.ts';
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
+import { keepsBeingEvicted } from './evictions.ts';
 import { createdAt, hasFailed, podCause, podTrouble, type Trouble } from './pod-trouble.ts';
+import { isAboutToRetry, isWarmingUp } from './progress.ts';
 
 export const workloadResources: readonly Resource[] = [
   resources.deployments,
@@ -175,6 +177,8 @@ function lackOf(workload: Workload, ownership: Ownership, now: number): Trouble 
   const [wanted, present] = [wantedPods(workload, owned), owned.filter((pod) => !isPodTerminal(pod))];
   // A StatefulSet creates its pods one after the other, and the pod that holds it up is shown.
   const isHeldUp = kind === 'StatefulSet' && present.some((pod) => !isPodActive(pod) || !isPodReady(pod));
+  if (kind !== 'Job' && keepsBeingEvicted(owned, wanted, now))
+    return { reason: 'Evicted', message: 'its pods are evicted again and again' };
   if (present.length >= wanted || isHeldUp) return undefined;
   const failure = findCondition(status?.conditions, 'ReplicaFailure');
   const newest = owned.reduce<Pod | undefined>((a, b) => (a && createdAt(a) > createdAt(b) ? a : b), undefined);
@@ -200,8 +204,22 @@ const ownershipOf = (objects: readonly KubernetesObject[]): Ownership =>
     objects.filter((one) => isWorkload(one) || one.kind === 'CronJob'),
   );
 
+/** Judges a pod among the other pods of its application. */
+function troubleAmong(pod: Pod, ownership: Ownership, now: number): Trouble | undefined {
+  if (hasFailed(pod) && ownership.isReplaced(pod)) return undefined;
+  const trouble = podTrouble(pod, now);
+  const owner = trouble && ownership.ownerOf(pod);
+  if (owner === undefined) return trouble;
+
+  const isOnItsWay =
+    owner.kind === 'Job'
+      ? !failureOf(owner) && isAboutToRetry(ownership.podsOf(owner.metadata?.uid), now)
+      : trouble?.reason === 'NotReady' && isWarmingUp(pod, ownership.ownerOf(owner) ?? owner, now);
+  return isOnItsWay ? undefined : trouble;
+}
+
 function judge(object: KubernetesObject, ownership: Ownership, now: number): Trouble | undefined {
-  if (isPod(object)) return hasFailed(object) && ownership.isReplaced(object) ? undefined : podTrouble(object, now);
+  if (isPod(object)) return troubleAmong(object, ownership, now);
   return isWorkload(object) ? lackOf(object, ownership, now) : undefined;
 }
 
@@ -285,7 +303,7 @@ export const isOffOnPurpose = (node: Node, missed: readonly unknown[] | undefine
 export const podRule: ObjectRule<Pod> = {
   name: 'pods',
   judges: resources.pods,
-  mayRead: [...workloadSources, resources.nodes, resources.persistentvolumeclaims],
+  mayRead: [...workloadSources, resources.nodes, resources.persistentvolumeclaims, resources.storageclasses],
   prepare(facts) {
     const ownership = ownershipIn(facts);
     const { stranded } = placesOfApplications(facts);
@@ -293,7 +311,7 @@ export const podRule: ObjectRule<Pod> = {
     const explained = new Map<string, string>();
     let serving: Set<string> | undefined;
     return (pod) => {
-      const trouble = hasFailed(pod) && ownership.isReplaced(pod) ? undefined : podTrouble(pod, facts.now);
+      const trouble = troubleAmong(pod, ownership, facts.now);
       if (trouble === undefined) return [];
       const node = facts.get(resources.nodes, undefined, pod.spec.nodeName ?? '');
       if (node && isOffOnPurpose(node, stranded.get(pod.spec.nodeName))) return [];

@@ -235,7 +235,7 @@ await t.test('an Ingress that works, and a pod that has recovered', async (t) =>
       `^ingress/first is healthy: served at [^]*Checked: GET http://web.localhost/ at ${node.namespace.address}: 200\n`,
     ),
   );
-  t.match(await ask('pod/recovered'), /has warnings[\s\S]*Note: container main runs again after exit code 1\n/);
+  t.match(await ask('pod/recovered'), /is healthy[\s\S]*Note: container main runs again after exit code 1\n/);
 
   const [program, ...args] = node.programs.balsactl;
   const hourAhead = '--import=data:text/javascript,const { now } = Date; Date.now = () => now() + 3_600_000;';
@@ -243,7 +243,7 @@ await t.test('an Ingress that works, and a pod that has recovered', async (t) =>
     node.namespace.exec([program, hourAhead, ...args, `--kubeconfig=${node.kubeconfig}`, ...command]);
   t.match(
     await withWrongClock('why', 'pod/recovered'),
-    /has warnings[\s\S]*runs again after exit code 1\n/,
+    /is healthy[\s\S]*runs again after exit code 1\n/,
     "the restart is recent by the server's clock, whatever the client's says",
   );
   const minutesAgo = /^(?=.*Scheduled)(.* )?(\d+s|\dm(\d+s)?) /m;

@@ -294,7 +294,7 @@ await t.test('a name without a type, and a mistyped name', async (t) => {
 });
 
 await t.test('every command that it suggests runs, and each that changes something heals its object', async (t) => {
-  const setups = { ...broken, ...warned };
+  const setups = { ...broken, ...warned, ...healthy };
   // A Gateway is pending until a node reports its ports, which no simulated node does.
   const sockets = Array.from({ length: 254 }, (_, index) =>
     [80, 8443].map((port) => `${port}_198-18-1-${index + 1}`),
@@ -324,8 +324,8 @@ await t.test('every command that it suggests runs, and each that changes somethi
   await Promise.all([work(), work(), work()]);
   const heals = async (name: string) => {
     const found = await ask(name, setups[name]).catch((error) => error);
-    if (found.verdict === 'healthy' || (setups[name].causes[0] === 'Finalizer' && /not found/.test(found.details)))
-      return true;
+    const isHealed = found.verdict === 'healthy' && !(name in healthy && found.causes.length > 0);
+    if (isHealed || (setups[name].causes[0] === 'Finalizer' && /not found/.test(found.details))) return true;
     // A controller that was refused for minutes backs off for minutes. Any change of its object makes it try again now.
     for (const { objects } of found.causes?.filter(({ id }) => id === 'CreateFailed') ?? []) {
       const resource = Object.values(resources).find(({ kind }) => kind === objects[0].kind);

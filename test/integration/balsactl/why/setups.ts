@@ -1025,6 +1025,18 @@ export const healthy: Record<string, Setup> = {
     causes: [],
     says: /is healthy: scaled to zero\n\nChecked: /,
   },
+  'daemon-set-for-other-nodes': {
+    ask: 'daemonset/agent',
+    objects: [daemonSet('agent', { nodeSelector: { gpu: 'yes' } })],
+    causes: ['NoEligibleNode'],
+    says: /nodeSelector gpu=yes/,
+  },
+  'parked-with-service': {
+    ask: 'deployment/web',
+    objects: [deployment('web', {}, { replicas: 0 }), service('web')],
+    causes: [],
+    says: /is healthy: scaled to zero/,
+  },
   'old-warning': {
     ask: 'pod/web',
     objects: [demoPod('web')],
@@ -1189,12 +1201,6 @@ export const warned: Record<string, Setup> = {
     ],
     causes: ['SidecarRuns'],
     says: /main has finished.*while proxy runs/,
-  },
-  'daemon-set-for-other-nodes': {
-    ask: 'daemonset/agent',
-    objects: [daemonSet('agent', { nodeSelector: { gpu: 'yes' } })],
-    causes: ['NoEligibleNode'],
-    says: /nodeSelector gpu=yes/,
   },
   'no-selector': {
     ask: 'service/db',

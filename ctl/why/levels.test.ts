@@ -1,0 +1,72 @@
+// `why` gives the same time and the same level as `balsactl status`.
+import t from 'tap';
+import { conclude, ranked } from './conclusion.ts';
+import { nameOf } from './explanation.ts';
+import { checkObject } from './kinds.ts';
+import { thoroughFacts } from './testing/thorough-facts.ts';
+import { walkFrom } from './walk.ts';
+
+const now = Date.parse('2030-01-01T12:00:00Z');
+const ago = (seconds) => new Date(now - seconds * 1000).toISOString();
+const object = (apiVersion, kind, spec, status, owner?) => ({
+  apiVersion,
+  kind,
+  metadata: {
+    namespace: 'default',
+    name: 'a',
+    uid: kind,
+    labels: { app: 'a' },
+    creationTimestamp: ago(120),
+    ownerReferences: owner && [{ kind: owner, name: 'a', uid: owner, controller: true }],
+  },
+  spec,
+  status,
+});
+const selector = { matchLabels: { app: 'a' } };
+const pod = (phase, state, owner?) =>
+  object(
+    'v1',
+    'Pod',
+    {
+      nodeName: 'n',
+      restartPolicy: owner === 'Job' ? 'Never' : 'Always',
+      containers: [{ name: 'main', readinessProbe: { exec: { command: ['true'] } } }],
+    },
+    { phase, containerStatuses: [{ name: 'main', restartCount: 0, state }] },
+    owner,
+  );
+const failed = (seconds) => ({ terminated: { exitCode: 1, startedAt: ago(120), finishedAt: ago(seconds) } });
+const unready = pod('Running', { running: { startedAt: ago(120) } }, 'StatefulSet');
+const serving = (readyReplicas) => ({ statefulsets: [object('apps/v1', 'StatefulSet', {}, { readyReplicas })] });
+const job = object('batch/v1', 'Job', { selector, template: { spec: { containers: [] } } }, {});
+const api = (seconds) => {
+  const conditions = [{ type: 'Available', status: 'False', lastTransitionTime: ago(seconds) }];
+  return object('apiregistration.k8s.io/v1', 'APIService', {}, { conditions });
+};
+function node(pods, losses = []) {
+  const status = { conditions: [{ type: 'Ready', status: 'True' }], allocatable: { pods } };
+  const metadata = { name: 'n', annotations: { 'balsa.io/losses': losses.map(ago).join() } };
+  return { apiVersion: 'v1', kind: 'Node', metadata, status };
+}
+
+const cases = {
+  'a pod warms up while others serve': [unready, serving(1), 'progressing'],
+  'none serves': [unready, serving(0), 'broken'],
+  'a container is about to restart': [pod('Running', failed(1)), {}, 'progressing'],
+  'it has not': [pod('Running', failed(60)), {}, 'broken'],
+  'a Job is about to retry': [job, { pods: [pod('Failed', failed(1), 'Job')] }, 'progressing'],
+  'it does not': [job, { pods: [pod('Failed', failed(60), 'Job')] }, 'broken'],
+  'an aggregated API blinks': [api(30), {}, 'progressing'],
+  'it stays away': [api(400), {}, 'broken'],
+  'a node has room': [node('2'), { pods: [unready] }, 'healthy'],
+  'it is full': [node('1'), { pods: [unready] }, 'warning'],
+  'it keeps losing contact': [node('2', [600, 300, 100]), {}, 'warning'],
+};
+
+t.test('the verdicts', async (t) => {
+  for (const [name, [start, held, expected]] of Object.entries(cases)) {
+    const causes = ranked(walkFrom(start, checkObject, thoroughFacts(held, { now })));
+    const { verdict } = conclude({ object: nameOf(start), state: '', causes, checked: [], notChecked: [] }, false);
+    t.equal(verdict, expected, name);
+  }
+});

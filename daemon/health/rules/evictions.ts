@@ -1,0 +1,14 @@
+// An application whose pods are evicted again and again is down, also between two evictions.
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { timeOf } from '../problem.ts';
+
+const loopMs = 600_000;
+
+/** Whether more new pods of a controller were evicted than it has replicas. One shortage on a node can take each replica once. */
+export function keepsBeingEvicted(owned: readonly Pod[], wanted: number, now: number): boolean {
+  const evicted = owned.filter(
+    ({ metadata, status }) =>
+      status?.reason === 'Evicted' && !metadata.deletionTimestamp && now < timeOf(metadata.creationTimestamp) + loopMs,
+  );
+  return wanted > 0 && evicted.length > wanted;
+}

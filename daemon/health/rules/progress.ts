@@ -1,0 +1,62 @@
+// Pods that are not ready, but are on their way: `balsactl status` and `balsactl why` give them the same time.
+import { diagnosisOf, stableMs, startedAfterMs } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { findCondition } from '../../apimachinery/conditions.ts';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
+import { timeOf } from '../problem.ts';
+
+/** How long a pod may take to start, beyond what its probes allow, or to stop, beyond its grace period. */
+export const podGraceMs = 30_000;
+/** How long a pod may pull its images and run its init containers, or warm up while other replicas serve. */
+export const startingMs = 600_000;
+
+/** Whether the container's last run had started, and its end is not one of a series: it is the first, or the run was long. */
+export function hasFailedOnce({ state, lastState, restartCount }: ContainerStatus): boolean {
+  const run = state?.terminated ?? lastState?.terminated;
+  const lastedMs = Date.parse(run?.finishedAt ?? '') - Date.parse(run?.startedAt ?? '');
+  const isFirst = restartCount <= (state?.running ? 1 : 0);
+  return lastedMs >= (isFirst ? startedAfterMs : stableMs);
+}
+
+/** Whether the container has just failed once, and the kubelet is about to start it again. */
+export function isAboutToRestart(pod: Pod, status: ContainerStatus, now: number): boolean {
+  const { running, terminated, waiting } = status.state ?? {};
+  const isWaiting = terminated !== undefined || waiting?.reason === 'CrashLoopBackOff';
+  if (running || !isWaiting || pod.spec.restartPolicy === 'Never' || pod.status?.phase !== 'Running') return false;
+  return hasFailedOnce(status) && now < timeOf((terminated ?? status.lastState?.terminated)?.finishedAt) + podGraceMs;
+}
+
+/** Whether a Job's only pod has just failed. The Job controller waits 10 s before the second attempt. */
+export function isAboutToRetry(podsOfJob: readonly Pod[], now: number): boolean {
+  const [pod] = podsOfJob;
+  if (podsOfJob.length !== 1 || pod?.status?.phase !== 'Failed') return false;
+  const ends = (pod.status.containerStatuses ?? []).map(({ state }) => timeOf(state?.terminated?.finishedAt));
+  return now < Math.max(0, ...ends) + podGraceMs;
+}
+
+/** How the probe of a program fails that is still starting. The other failures are mistakes in the probe. */
+const whileStarting: readonly string[] = ['ConnectionRefused', 'ConnectionFailed', 'Timeout', 'Unhealthy'];
+
+interface Replicated extends KubernetesObject {
+  readonly spec?: { readonly progressDeadlineSeconds?: number };
+  readonly status?: { readonly readyReplicas?: number };
+}
+
+/**
+ * Whether a new pod runs, and has not passed its readiness probe yet, while other replicas of its application serve.
+ * Many programs take minutes for that, and their probes do not say so. A rollout is stuck only after its deadline.
+ */
+export function isWarmingUp(pod: Pod, application: KubernetesObject | undefined, now: number): boolean {
+  const { spec, status } = (application ?? {}) as Replicated;
+  const deadlineMs = Math.min(startingMs, (spec?.progressDeadlineSeconds ?? Infinity) * 1000);
+  if (!status?.readyReplicas || now >= timeOf(pod.metadata.creationTimestamp) + deadlineMs) return false;
+
+  const containers = pod.status?.containerStatuses ?? [];
+  const unreadySince = timeOf(findCondition(pod.status?.conditions, 'Ready')?.lastTransitionTime);
+  const isStarting = ({ name, state, restartCount }: ContainerStatus): boolean => {
+    const failure = diagnosisOf(pod, 'ProbeFailed', name)?.reason;
+    return state?.running !== undefined && restartCount === 0 && (!failure || whileStarting.includes(failure));
+  };
+  const wasReady = containers.every(({ state }) => unreadySince > timeOf(state?.running?.startedAt) + startedAfterMs);
+  return !wasReady && containers.some(({ ready }) => !ready) && containers.every(isStarting);
+}
