@@ -140,6 +140,12 @@ function Attention({ cluster: { problems, servers, connection } }: { cluster: Cl
         {shown.map((problem) => (
           <Problem key={problem.id} {...problem} />
         ))}
+        {servers?.warnings?.map((warning) => (
+          <li key={warning} class="problem">
+            <Mark health="warning" />
+            <p>{warning}</p>
+          </li>
+        ))}
       </ul>
       {leftOut > 0 && (
         <footer>

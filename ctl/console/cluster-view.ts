@@ -15,7 +15,7 @@ import { Mirror } from './mirror.ts';
 import { PortProbes } from './port-probes.ts';
 import { type ClusterUpdate, type Connection, type Health, plotSeconds, type Row, type Sample } from './protocol.ts';
 import { rowFacts } from './rows.ts';
-import { readExpiredCertificates, readServers } from './servers.ts';
+import { type Judged, readJudgement, readServers } from './servers.ts';
 import { buildRows } from './topology.ts';
 
 export interface ClusterViewOptions {
@@ -34,7 +34,7 @@ type Parts = Pick<ClusterUpdate, 'connection' | 'namespaces' | 'servers' | 'prob
 const batchMs = 250;
 const pollMs = 5000;
 /** The server lists all pods for each of these polls. */
-const certificatesPollMs = 120_000;
+const judgementMs = 60_000;
 /** Some causes depend on time alone, such as a pod that has been starting for too long. */
 const diagnosisMs = { afterChange: 1500, otherwise: 5000 };
 
@@ -51,6 +51,7 @@ export class ClusterView {
   #unhealthy: ReadonlyMap<string, Health> = new Map();
   readonly #probes = new PortProbes((pod, port) => acceptsConnection(this.#options.client, pod, port));
   #serverProblem: string | undefined;
+  #judged: Judged | undefined;
   #builtVersion = -1;
   #diagnosed = { version: -1, at: Number.NEGATIVE_INFINITY };
 
@@ -70,14 +71,14 @@ export class ClusterView {
     });
     this.#shown = this.#mirrors.filter(({ resource }) => Object.hasOwn(rowFacts, resource.kind));
     void repeat(pollMs, signal, () => this.#measure());
-    let expired: readonly string[] = [];
-    void repeat(certificatesPollMs, signal, async () => {
-      expired = await readExpiredCertificates(client);
+    void repeat(judgementMs, signal, async () => {
+      // `readServers` makes the same call, and shows why it fails.
+      this.#judged = await readJudgement(client).catch(() => undefined);
     });
     void repeat(pollMs, signal, async () => {
-      const { servers, stale } = await readServers(client, flags);
+      const { servers, stale } = await readServers(client, flags, this.#judged);
       this.#serverProblem = stale;
-      this.#set('servers', { ...servers, faults: [...servers.faults, ...expired] });
+      this.#set('servers', servers);
     });
   }
 

@@ -86,7 +86,11 @@ export class Mirror<T extends KubernetesObject = KubernetesObject> {
   }
 
   #slim(object: T): T {
+    const writes = object.metadata?.managedFields;
     delete object.metadata?.managedFields;
+    // The health rules give a controller time to create a pod after its workload's last write.
+    if (writes && this.resource.group === 'apps')
+      object.metadata!.managedFields = writes.map(({ fieldsV1: _, ...write }) => write);
     return { ...object, apiVersion: apiVersionOf(this.resource), kind: this.resource.kind };
   }
 

@@ -64,8 +64,10 @@ export interface Servers {
     readonly health: Health;
     readonly detail: string;
   }[];
-  /** Errors of the store, failing checks and components. */
+  /** What `balsactl status` calls down, apart from the objects in `Problems`. */
   readonly faults: readonly string[];
+  /** What it says will break. */
+  readonly warnings?: readonly string[];
   /** Why there are no members to show. */
   readonly unavailable?: string;
 }

@@ -1,18 +1,25 @@
 import t from 'tap';
-import { readExpiredCertificates } from './servers.ts';
+import { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { readJudgement, serversOf } from './servers.ts';
 
 const answering = (reply: object) =>
-  ({ status: (_: unknown, done: (error: null, reply: object) => void) => done(null, reply) }) as never;
+  ({ status: (...args: unknown[]) => (args.at(-1) as (error: null, reply: object) => void)(null, reply) }) as never;
 
-t.test('the overview has the expired certificates for which status exits with 1', async (t) => {
-  const problem = (id: string, kind: string, level: string) => ({ id, kind, level, summary: id, cause: 'why' });
+t.test("the overview has status's problems and warnings, apart from those that it finds itself", async (t) => {
+  const problem = (id: string, rule: string, level: string) => ({ id, rule, level, summary: id, cause: 'why' });
   const problems = [
-    problem('expired', 'CertificateExpired', 'down'),
-    problem('silenced', 'CertificateExpired', 'down'),
-    problem('unused', 'CertificateExpired', 'will-break'),
-    problem('crashing', 'KeepsCrashing', 'down'),
+    problem('expired', 'ingress-certificates', 'down'),
+    problem('silenced', 'ingress-certificates', 'down'),
+    problem('filling', 'volume-space', 'will-break'),
+    problem('crashing', 'pods', 'down'),
   ];
-  const reply = { judgement: JSON.stringify({ problems }), silences: [{ id: 'silenced', coversDown: true }] };
-  t.strictSame(await readExpiredCertificates(answering(reply)), ['expired: why']);
-  t.strictSame(await readExpiredCertificates(answering({ silences: [] })), [], 'an earlier server');
+  const components = [{ name: 'kubelet', state: 'running', kind: 'DiskFilling', cause: 'why', message: 'why' }];
+  const { nodes } = StatusResponse.create({
+    nodes: [{ name: 'a', ready: true, componentReport: { total: 1, components } }],
+  });
+  const judgement = await readJudgement(answering({ judgement: JSON.stringify({ problems, unseen: [] }), nodes }));
+  const reply = StatusResponse.create({ silences: [{ id: 'silenced', coversDown: true }] });
+  const { faults, warnings } = serversOf(reply, new Map(), judgement);
+  t.strictSame([faults, warnings], [['expired: why'], ['filling: why', 'A disk of node a is filling up: why']]);
+  t.equal(await readJudgement(answering({})), undefined, 'an earlier server');
 });

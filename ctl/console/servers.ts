@@ -1,6 +1,9 @@
 import { Metadata } from '@grpc/grpc-js';
 import { type Judgement, judgeCluster } from '../../daemon/health/judge.ts';
-import { isSilenced } from '../../daemon/health/silences.ts';
+import type { Level } from '../../daemon/health/problem.ts';
+import { lostNodeRule } from '../../daemon/health/rules/nodes.ts';
+import { routeRules } from '../../daemon/health/rules/routes.ts';
+import { podRule, workloadRules } from '../../daemon/health/rules/workloads.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
@@ -11,8 +14,22 @@ import { failureText, isForbidden } from './failure.ts';
 import type { Servers } from './protocol.ts';
 
 const statusTimeoutMs = 8000;
+const judgementTimeoutMs = 60_000;
 
-function serversOf(reply: StatusResponse, answers: ReadonlyMap<bigint, StatusResponse>): Servers {
+/** What only a status with the workloads has. */
+export interface Judged {
+  readonly judgement: Judgement;
+  readonly nodes: StatusResponse['nodes'];
+}
+
+/** The console finds these problems in the objects that it watches, at once and with the causes of `why`. */
+const surveyed = new Set([lostNodeRule, podRule, ...workloadRules, ...routeRules].map(({ name }) => name));
+
+export function serversOf(
+  reply: StatusResponse,
+  answers: ReadonlyMap<bigint, StatusResponse>,
+  judged?: Judged,
+): Servers {
   const { store, version } = reply;
   const members = reply.members
     .toSorted((a, b) => a.name.localeCompare(b.name))
@@ -25,17 +42,29 @@ function serversOf(reply: StatusResponse, answers: ReadonlyMap<bigint, StatusRes
         detail: isUp ? (member.clientUrls[0] ?? '').replace(/^\w+:\/\//, '') : 'does not answer',
       };
     });
-  const { problems } = judgeCluster({ now: serverTime(), reply, answers }, undefined);
+  const textsOf = (wanted: Level, nodes: StatusResponse['nodes']): string[] =>
+    judgeCluster({ now: serverTime(), reply: { ...reply, nodes }, answers }, judged?.judgement)
+      .problems.filter(({ level, rule = '', kind }) => level === wanted && !surveyed.has(rule) && kind !== 'VolumeFull')
+      .map(({ summary, cause, quoted }) => `${summary}: ${quoted?.log ?? quoted?.text ?? cause}`);
   const size = store?.diskSize ? ` · ${formatBytes(Number(store.diskSize))} on disk` : '';
   return {
     version,
     store:
       store && `${store.isExternal ? 'External etcd' : `Term ${store.raftTerm}`} · revision ${store.revision}${size}`,
     members,
-    faults: problems
-      .filter(({ level }) => level === 'down')
-      .map(({ summary, cause, quoted }) => `${summary}: ${quoted?.log ?? quoted?.text ?? cause}`),
+    faults: textsOf('down', reply.nodes),
+    // The faults of nodes are among the watched objects' problems, but their warnings are not.
+    warnings: textsOf('will-break', judged?.nodes ?? []),
   };
+}
+
+/** Has a server run the rules on the objects, which takes a list of each kind. compat(0.5.0): That release has no rules. */
+export async function readJudgement(client: ControlClient): Promise<Judged | undefined> {
+  const deadline = Date.now() + judgementTimeoutMs;
+  const { judgement, nodes } = await call<StatusResponse>((done) =>
+    client.status({}, new Metadata(), { deadline }, done),
+  );
+  return judgement ? { judgement: JSON.parse(judgement), nodes } : undefined;
 }
 
 /**
@@ -45,31 +74,18 @@ function serversOf(reply: StatusResponse, answers: ReadonlyMap<bigint, StatusRes
 export async function readServers(
   client: ControlClient,
   flags: ConnectionFlags,
+  judged: Judged | undefined,
 ): Promise<{ servers: Servers; stale?: string }> {
   try {
     const deadline = Date.now() + statusTimeoutMs;
     const reply = await call<StatusResponse>((done) =>
       client.status({ withoutWorkloads: true }, new Metadata(), { deadline }, done),
     );
-    return { servers: serversOf(reply, await askMembers(flags, reply)), stale: reply.apiError || undefined };
+    return { servers: serversOf(reply, await askMembers(flags, reply), judged), stale: reply.apiError || undefined };
   } catch (error) {
     const none = { members: [], faults: [] };
     if (!isForbidden(error))
       return { servers: { ...none, unavailable: failureText(error) }, stale: failureText(error) };
     return { servers: { ...none, unavailable: 'Seeing the servers takes the right to list all nodes and pods.' } };
-  }
-}
-
-/** The console watches no Secrets and no webhooks, so it takes their expired certificates from the server's judgement. */
-export async function readExpiredCertificates(client: ControlClient): Promise<string[]> {
-  try {
-    const { judgement, silences } = await call<StatusResponse>((done) => client.status({}, done));
-    // compat(0.5.0): A server of an earlier release does not run the rules.
-    const { problems = [] }: Partial<Judgement> = JSON.parse(judgement || '{}');
-    return problems
-      .filter((one) => one.kind === 'CertificateExpired' && one.level === 'down' && !isSilenced(one, silences))
-      .map(({ summary, cause }) => `${summary}: ${cause}`);
-  } catch {
-    return []; // `readServers` makes the same call, and says why it fails.
   }
 }
