@@ -13,7 +13,7 @@ const removesNothing = [
   ...['token create', 'token list', 'member list', 'member promote', 'leader transfer', 'config list', 'config get'],
   ...['snapshot save', 'snapshot status', 'snapshot list', 'volume list', 'volume backup', 'volume backups'],
   ...['migrate check', 'migrate volumes', 'secrets-encrypt status', 'dev up', 'dev list', 'dev envtest', 'kubeconfig'],
-  ...['balsad join', 'balsad server', 'balsad agent', 'balsad crio-config', 'access grant'],
+  ...['balsad join', 'balsad server', 'balsad agent', 'balsad crio-config', 'access grant', 'silence'],
 ];
 
 /** These remove or replace only what their command line names. */
