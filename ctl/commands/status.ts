@@ -17,7 +17,7 @@ import { missingVolumes, printMissingVolumes } from '../objects/missing-volumes.
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { outputOption, serialize } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
-import { askCluster } from '../status/ask-cluster.ts';
+import { askCluster, withDetails } from '../status/ask-cluster.ts';
 import { causesText, findCauses, noCauses } from '../status/causes.ts';
 import { failoverText, findFailover } from '../status/failover.ts';
 import { findProblems, problemJson, problemsText, silenceJson, silencesText } from '../status/problems.ts';
@@ -172,15 +172,19 @@ export function addStatus(program: Command): void {
     .option('--no-causes', "leave out the causes, which can quote pods' logs")
     .action((flags: { output?: string; causes: boolean }) => {
       return withServer(program, async (client) => {
-        const { reply, answers } = await askCluster(client, program.opts<ConnectionFlags>());
+        const { reply, answers, missing, decisions, replicatedVolumes, failover } = await withDetails(
+          () => askCluster(client, program.opts<ConnectionFlags>()),
+          async ({ reply }) => ({
+            missing: reply.apiError === '' ? await missingVolumes(client) : [],
+            decisions: reply.apiError === '' ? await openDecisions(client) : [],
+            replicatedVolumes: await findReplicatedVolumes(client, reply),
+            failover: await findFailover(program, client, reply),
+          }),
+        );
         const stores = new Map([...answers].map(([id, { store }]) => [id, store!]));
         const failingChecks = ofEveryServer(reply, answers, (answer) => answer.failingChecks);
         const components = clusterComponents(reply, answers);
         const differences = differingPlugins(reply, answers);
-        const missing = reply.apiError === '' ? await missingVolumes(client) : [];
-        const decisions = reply.apiError === '' ? await openDecisions(client) : [];
-        const replicatedVolumes = await findReplicatedVolumes(client, reply);
-        const failover = await findFailover(program, client, reply);
         const causes = flags.causes ? await findCauses(client, reply) : noCauses;
         const verdict = await findProblems(client, { now: serverTime(), reply, answers });
         const { problems } = verdict;

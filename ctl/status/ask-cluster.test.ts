@@ -1,6 +1,7 @@
 import { PassThrough } from 'node:stream';
+import { status } from '@grpc/grpc-js';
 import t from 'tap';
-import { askCluster } from './ask-cluster.ts';
+import { askCluster, withDetails } from './ask-cluster.ts';
 
 t.test('a server or an agent that does not answer is not ready, nor are its pods', async (t) => {
   const names = ['server', 'hung', 'well', 'refused', 'well-firewalled', 'refused-server'];
@@ -26,4 +27,18 @@ t.test('a server or an agent that does not answer is not ready, nor are its pods
     ['well', 'refused', 'well-firewalled'],
   );
   t.equal(reply.podsReady, 6);
+});
+
+t.test('a quorum that is lost between the status and its details gives a new status', async (t) => {
+  const read = (code: status) => {
+    const replies = [{ apiError: '' }, { apiError: 'the store has no leader' }];
+    return withDetails(
+      async () => replies.shift(),
+      ({ apiError }) =>
+        apiError ? Promise.resolve({ volumes: [] }) : Promise.reject(Object.assign(new Error('no'), { code })),
+    );
+  };
+
+  t.strictSame(await read(status.DEADLINE_EXCEEDED), { apiError: 'the store has no leader', volumes: [] });
+  await t.rejects(read(status.INTERNAL), { code: status.INTERNAL });
 });

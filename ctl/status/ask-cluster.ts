@@ -7,6 +7,7 @@ import { within } from '../../daemon/lib/bounded-wait.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { isOutage } from '../client/outage.ts';
 import { askMembers } from '../cluster/member-status.ts';
 
 const answerTimeoutMs = 5000;
@@ -61,4 +62,17 @@ export async function askCluster(
     Object.assign(node, { ready: false, reason: noAnswer, podsReady: 0, componentReport: undefined });
   }
   return { reply, answers };
+}
+
+/** Adds details from the API to a status. If the quorum is lost in between, a second status says so, and needs no details. */
+export async function withDetails<Status extends object, Details extends object>(
+  ask: () => Promise<Status>,
+  readDetails: (status: Status) => Promise<Details>,
+): Promise<Status & Details> {
+  const complete = async (status: Status): Promise<Status & Details> => ({ ...status, ...(await readDetails(status)) });
+
+  return complete(await ask()).catch(async (error: unknown) => {
+    if (!isOutage(error)) throw error;
+    return complete(await ask());
+  });
 }
