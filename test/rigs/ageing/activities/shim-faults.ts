@@ -43,10 +43,14 @@ async function signalShims(turn: Turn, signal: NodeJS.Signals, reason: string): 
 
     const [late] = await Promise.all([start('late'), ...names.map((name) => running(name, 1))]);
     assert.deepEqual(await running('late', 0), late, 'a new pod does not join the failed shim');
+    // containerd 1 itself kills the containers of a dead shim, without their stop signal.
+    const runtime = await kubectl('get', 'node', node.name, '-o=jsonpath={.status.nodeInfo.containerRuntimeVersion}');
+    const isKilledAtOnce = signal === 'SIGKILL' && /^containerd:\/\/v?1\./.test(runtime);
+    const journal = isKilledAtOnce ? 'start\nstart\n' : 'start\nstop\nstart\n';
     for (const [index, name] of names.entries()) {
       const { pid, shim } = before[index];
       assert.ok(!isRunning(pid) && !isRunning(shim), `the old process or shim of ${name} still runs`);
-      assert.equal(await kubectl('exec', name, '--', 'cat', '/data/journal'), 'start\nstop\nstart\n');
+      assert.equal(await kubectl('exec', name, '--', 'cat', '/data/journal'), journal);
       const events = await kubectl('get', 'events', `--field-selector=involvedObject.name=${name},reason=${reason}`);
       assert.match(events, new RegExp(`process ${shim}\\b`));
     }
