@@ -41,6 +41,7 @@ import { loadProfileForStackedLabels } from './security-modules/apparmor-profile
 import { labelShippedContainerd } from './security-modules/selinux-host.ts';
 import { endStuckShims, silentShims } from './shims/before-containerd-starts.ts';
 import { exitCodesDirectory, savingExitCodes } from './shims/exit-codes.ts';
+import { unpinSockets } from './shims/pin-socket.ts';
 import { leaveLauncher } from './shipped-crun.ts';
 import { endShim, findShims, removeStrayShims } from './stray-shims.ts';
 
@@ -306,7 +307,9 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     problem =
       (await savingExitCodes(exitCodes, () => startWithDropIns(directory, launchWith, logger))) ?? lesserProblem;
   };
-  await Promise.all([shareNetnsDirectory(options), prepareSecurityModules(options)]);
+  const unpinLeftovers = (): Promise<void> =>
+    unpinSockets(socket).catch((err: unknown) => logger.warn({ err }, "cannot unmount a containerd shim's socket"));
+  await Promise.all([shareNetnsDirectory(options), prepareSecurityModules(options), unpinLeftovers()]);
   await configure(adoptOrStart);
   logger.info({ pid: supervisor.pid, socket }, 'containerd is ready');
   const stopShimChecks = removeStrayShims(socket, logger);

@@ -11,7 +11,7 @@ function heldRuntime() {
   const stopped = [];
   const removed = [];
   /** `pid` is that of the shim that new sandboxes get. */
-  const shim = { pid: 1, isRunning: true, answers: true };
+  const shim = { pid: 1, isRunning: true, answers: true, pins: 0 };
   const runtime = withSharedShims(
     {
       runPodSandbox: (config) =>
@@ -26,6 +26,10 @@ function heldRuntime() {
       of: (id) => ({ pid: shim.pid, startTime: '', address: starts.find((one) => one.id === id).group, version: 3 }),
       isRunning: () => shim.isRunning,
       answers: async () => shim.answers,
+      whilePinned(_shim, join) {
+        shim.pins++;
+        return join().finally(() => shim.pins--);
+      },
     },
     clock,
   );
@@ -105,6 +109,17 @@ t.test('the group of a shim that has died or does not answer gets no new pod', a
   shim.answers = false;
   await clock.advance(answerValidMs);
   t.notOk([first.group, second.group].includes((await start()).group));
+});
+
+t.test("a shim's socket is pinned while a sandbox joins", async (t) => {
+  const { starts, shim, begin, start } = heldRuntime();
+  await start();
+  const second = begin();
+  await nextTurn();
+  t.equal(shim.pins, 1);
+  starts[1].finish();
+  await second;
+  t.equal(shim.pins, 0);
 });
 
 t.test("a sandbox that has started another shim on its group's socket is removed", async (t) => {

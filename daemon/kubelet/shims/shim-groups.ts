@@ -4,6 +4,7 @@ import { within } from '../../lib/bounded-wait.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { annotations } from '../container/labels.ts';
 import type { ContainerRuntime, PodSandboxConfig } from '../runtime.ts';
+import { whileSocketIsPinned } from './pin-socket.ts';
 import { pingWithin } from './ping-shim.ts';
 import { isSameShim, type Shim, shimOf, stateOf } from './shim-process.ts';
 
@@ -21,12 +22,15 @@ export interface Shims {
   /** False for a shim that has ended, or was stopped by a signal. */
   isRunning(shim: Shim): boolean;
   answers(shim: Shim): Promise<boolean>;
+  /** Runs `join`, during which containerd cannot replace the shim's socket. */
+  whilePinned<T>(shim: Shim, join: () => Promise<T>): Promise<T>;
 }
 
 export const shimsOfContainerd = (socket: string): Shims => ({
   of: (sandboxId) => shimOf(socket, sandboxId),
   isRunning: (shim) => stateOf(shim) === 'running',
   answers: async (shim) => (await pingWithin(answerTimeoutMs, shim)) === 'answered',
+  whilePinned: ({ address }, join) => whileSocketIsPinned(address, join),
 });
 
 interface Call {
@@ -79,17 +83,18 @@ class ShimGroups {
 
     const chosen = group ?? this.#newGroup(namespace);
     const inGroup = { ...config, annotations: { ...config.annotations, [annotations.shimGroup]: chosen.id } };
-    return this.#track(chosen, chosen.starts, async () => {
+    const join = async (): Promise<string> => {
       const id = await this.#runtime.runPodSandbox(inGroup, handler);
       await this.#admit(chosen, id);
       return id;
-    });
+    };
+    const { shim } = chosen;
+    return this.#track(chosen, chosen.starts, () => (shim ? this.#shims.whilePinned(shim, join) : join()));
   }
 
   /**
-   * A sandbox that cannot connect to its group's shim starts another shim on the same socket. If the shim dies while several
-   * sandboxes start, each may take the socket from the one before. containerd cannot reach a shim without a socket after its
-   * next restart, and then kills the pods. So a sandbox that has got another shim is removed before any container runs in it.
+   * The pin holds only for a containerd in balsad's mount namespace. Without it, a sandbox that cannot connect to its
+   * group's shim starts another shim on the same socket. Such a sandbox is removed before any container runs in it.
    */
   async #admit(group: Group, id: string): Promise<void> {
     const shim = this.#shims.of(id);
