@@ -12,6 +12,7 @@ import { gatherHostFacts } from '../doctor/host-facts.ts';
 import { examineK3sConfig } from '../doctor/k3s-checks.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
 import { examineOptions } from '../doctor/option-checks.ts';
+import { examinePodRange } from '../doctor/pod-range-check.ts';
 import { examineReplication } from '../doctor/replication-check.ts';
 import { examineRuntime } from '../doctor/runtime-checks.ts';
 import { examineSeLinux } from '../doctor/selinux-check.ts';
@@ -86,6 +87,7 @@ export function addDoctor(program: Command): void {
         ...examineSeLinux(),
         ...(await examineAppArmor()),
         ...(await examineNetwork(target)),
+        ...(await examinePodRange(program.opts(), target)),
         ...(await examineDnsEgress(program.opts(), target)),
         ...(await examineReplication(program.opts(), flags.dataDir)),
         ...examineK3sConfig(flags.k3sConfig),

@@ -27,3 +27,10 @@ export async function askCluster(
     client?.close();
   }
 }
+
+export const uncheckedFinding = (check: string, reason: string): Finding => ({
+  check,
+  verdict: 'warning',
+  found: `cannot be checked: ${reason}`,
+  advice: 'run doctor again as root, while the API answers',
+});

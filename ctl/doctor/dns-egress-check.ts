@@ -10,7 +10,7 @@ import { readNetworkRecord } from '../../daemon/network/network-record.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { list } from '../objects/objects.ts';
 import { some } from '../output/words.ts';
-import { askCluster } from './ask-cluster.ts';
+import { askCluster, uncheckedFinding } from './ask-cluster.ts';
 import type { Finding } from './checks.ts';
 
 const check = 'NetworkPolicies';
@@ -21,7 +21,7 @@ export function judgeDnsEgress(policies: readonly NetworkPolicy[], address: stri
     .map(({ metadata }) => `${metadata.namespace}/${metadata.name}`);
   if (names.length === 0) return { check, verdict: 'ok', found: 'none allows DNS only to pods', advice: '' };
 
-  const found = `Balsa's DNS has no pods, so Calico or Cilium blocks DNS in spite of ${some(names, 10)}`;
+  const found = `Balsa's DNS has no pods, so if Calico or Cilium enforces them, DNS is blocked in spite of ${some(names, 10)}`;
   return { check, verdict: 'warning', found, advice: dnsEgressAdvice(address) };
 }
 
@@ -38,13 +38,5 @@ export async function examineDnsEgress(
       node.clusterDns,
     ),
   ]);
-  if (typeof findings !== 'string') return findings;
-  return [
-    {
-      check,
-      verdict: 'warning',
-      found: `cannot be checked: ${findings}`,
-      advice: 'run doctor again as root, while the API answers',
-    },
-  ];
+  return typeof findings === 'string' ? [uncheckedFinding(check, findings)] : findings;
 }

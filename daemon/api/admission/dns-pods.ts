@@ -33,7 +33,9 @@ export function dnsPodWarnings(registry: () => Registry, hasOtherPolicyEngine: b
         .list(namespace)
         .map((stored) => stored.object as NetworkPolicy);
       if (allowsOnlyDnsPods(object as NetworkPolicy, others, address))
-        warn(`spec.egress: Balsa's DNS has no pods, so a selector does not allow DNS: ${dnsEgressAdvice(address)}`);
+        warn(
+          `spec.egress: Balsa's DNS has no pods, so under Calico or Cilium a selector does not allow DNS: ${dnsEgressAdvice(address)}`,
+        );
     },
   };
 }
