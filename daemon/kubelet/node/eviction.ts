@@ -19,13 +19,12 @@ import {
   describeShortage,
   evictionMessage,
   isDiskFull,
-  type Reading,
   readSignals,
   type Shortage,
   withResticStartUpMemory,
 } from './eviction-signals.ts';
 import { ThresholdTracker } from './eviction-thresholds.ts';
-import { fillingDisks } from './filling-disks.ts';
+import { type FillingReading, fillingDisks } from './filling-disks.ts';
 import { podsOverStorageLimits } from './local-storage-limits.ts';
 import type { NodeHealth } from './node-health.ts';
 import type { PodStorage } from './pod-storage.ts';
@@ -74,7 +73,7 @@ export class EvictionManager {
   readonly #pressedAt = new Map<Shortage['condition'], number>();
   /** The pods that were already evicted, so that a stuck one is not chosen again. */
   readonly #victims = new WeakSet<PodWorker>();
-  #filling: readonly Reading[] = [];
+  #filling: readonly FillingReading[] = [];
   #limitsDueAt = 0;
   #settledAt = 0;
 
@@ -120,10 +119,10 @@ export class EvictionManager {
     const readings = await readSignals(sources, (err) => logger.warn({ err }, 'cannot read an eviction signal'));
     await usageRecorder.offer(readings).catch(this.#warn("cannot record the node's usage"));
     this.#filling = fillingDisks(readings, context.settings.eviction.thresholds, this.#filling);
-    this.#options.health.fillingDisks = this.#filling.map(({ fileSystem = 'node', resource }) => ({
+    this.#options.health.fillingDisks = this.#filling.map(({ fileSystem = 'node', resource, evictsPods }) => ({
       path: sources[fileSystem] ?? sources.node,
       lacksInodes: resource === 'inodes',
-      evictsPods: true,
+      evictsPods,
     }));
     return this.#thresholds.update(readings.map(withResticStartUpMemory));
   }

@@ -8,20 +8,24 @@ const margins: Readonly<Record<'bytes' | 'inodes', Margin>> = {
   inodes: { share: 0.04, atMost: 500_000 },
 };
 
+export interface FillingReading extends Reading {
+  readonly evictsPods: boolean;
+}
+
 /** Returns the readings of disks that are close to an eviction threshold, or past it. `before` is the last result. */
 export function fillingDisks(
   readings: readonly Reading[],
   thresholds: readonly EvictionThreshold[],
   before: readonly Reading[],
-): Reading[] {
-  return readings.filter((reading) => {
+): FillingReading[] {
+  return readings.flatMap((reading) => {
     const { condition, signal, resource, capacity } = reading;
-    if (condition !== 'disk') return false;
+    if (condition !== 'disk') return [];
     const margin = margins[resource === 'inodes' ? 'inodes' : 'bytes'];
     const amounts = thresholds.filter((one) => one.signal === signal).map(({ amount }) => amountOf(amount, capacity));
     // A disk without a threshold fills all the same.
     const reserved = Math.max(Math.min(margin.share * capacity, margin.atMost), ...amounts);
     const wasFilling = before.some((one) => one.signal === signal);
-    return isBelow(reading, margin, wasFilling, reserved);
+    return isBelow(reading, margin, wasFilling, reserved) ? [{ ...reading, evictsPods: amounts.length > 0 }] : [];
   });
 }

@@ -96,4 +96,9 @@ t.test("the node's disk fills before its eviction threshold, and recovers well a
   };
   t.strictSame(statesAt(10, [15, 13, 15, 5, 17]), [false, true, true, true, false]);
   t.strictSame(statesAt(undefined, [9, 7]), [false, true], 'without a threshold');
+
+  const full = [{ ...reading, available: 1 }] as never;
+  const thresholdOf = (signal: string) => [{ signal, amount: { percent: 10 } }] as never;
+  t.match(fillingDisks(full, thresholdOf('nodefs.available'), []), [{ evictsPods: true }]);
+  t.match(fillingDisks(full, thresholdOf('memory.available'), []), [{ evictsPods: false }]);
 });
