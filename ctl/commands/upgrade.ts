@@ -21,6 +21,7 @@ import { upgradeCluster } from '../upgrade/rolling-upgrade.ts';
 import { save } from './snapshot.ts';
 
 interface UpgradeFlags extends OutputFlags, VerifyFlags {
+  readonly retry: boolean;
   readonly skip?: readonly string[];
   readonly snapshot: boolean;
   readonly snapshotDir: string;
@@ -45,6 +46,7 @@ async function upgrade(program: Command, files: readonly string[], flags: Upgrad
   await upgradeCluster({
     archives,
     nodes: nodesInOrder(cluster, flags.skip ?? []),
+    mayRetry: flags.retry,
     timeoutSeconds,
     report,
     sleep,
@@ -85,6 +87,7 @@ export function addUpgrade(program: Command): void {
     )
     .option('--public-key <file>', 'upgrade only if <archive>.sig is a signature by this key (PEM)')
     .addOption(repeatable('--skip <node>', 'leave this node as it is; may be repeated'))
+    .option('--no-retry', 'fail at once if a node has tried this archive, and returned to its old release')
     .option('--snapshot-dir <directory>', 'where to save before-upgrade-<time>.snapshot', '.')
     .option('--no-snapshot', 'take no snapshot')
     .option('--timeout <duration>', 'how long a node has to become healthy before it returns to its old release', '3m')

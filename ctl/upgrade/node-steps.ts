@@ -32,6 +32,9 @@ const chunkBytes = 2 << 20;
 export const isSwitching = ({ attempt }: NodeRelease): boolean =>
   ['armed', 'trying', 'keeping', 'returning'].includes(attempt?.phase ?? '');
 
+export const whyReturned = (attempt: NodeRelease['attempt']): string =>
+  attempt?.reason || 'of an error that it could not record: is its disk full?';
+
 /** A node that does not answer has that as its problem. */
 export async function describeNode({ send }: UpgradeContext, node: string): Promise<NodeRelease> {
   try {
@@ -96,7 +99,7 @@ export async function followTrial(context: UpgradeContext, node: string, { sha25
     if (phase === 'kept') return report(node, 'upgraded', `runs ${version}`);
     if (phase === 'returned' && (problem === undefined || isLate))
       throw new Error(
-        `${node} has returned to ${version}${problem ? ` (${problem})` : ''}, because ${attempt?.reason || 'of an error that it could not record: is its disk full?'}`,
+        `${node} has returned to ${version}${problem ? ` (${problem})` : ''}, because ${whyReturned(attempt)}`,
       );
     if (isLate)
       throw new Error(

@@ -24,6 +24,7 @@ class Cluster {
   readonly events: string[] = [];
   readonly reports: string[] = [];
   now = 0;
+  mayRetry = true;
   afterStep = (_step: UpgradeStep): void => {};
   obstaclesToRestart = (_server: string): string[] => [];
   #returnsAt = 0;
@@ -53,6 +54,7 @@ class Cluster {
     await upgradeCluster({
       archives: [archive],
       nodes: nodesInOrder(listed, skip),
+      mayRetry: this.mayRetry,
       timeoutSeconds: 60,
       send: async (step) => this.#take(step),
       report: (_node, _event, message) => this.reports.push(message),
@@ -114,6 +116,23 @@ t.test('a release that is healthy only at times is not confirmed', async (t) => 
   await t.rejects(cluster.upgrade(), /s2 has returned to 0.5.0, because it was not confirmed.*after 0 of 3/s);
   t.same(cluster.events, ['snapshot', 's2 staged', 's2 trying', 's2 returned']);
   t.ok(cluster.reports.includes('waiting: proxy is failed'));
+});
+
+t.test('--no-retry refuses the archive from which a node has returned, and no other', async (t) => {
+  const returnedFrom = (sha256: string) => ({ a: { attempt: { phase: 'returned', sha256, reason: 'it crashed' } } });
+  const cluster = new Cluster(returnedFrom('new'));
+  cluster.mayRetry = false;
+  await t.rejects(cluster.upgrade(), /a has tried this archive before, and returned to 0.5.0, because it crashed/);
+  t.same(cluster.events, [], 'no node restarts, and no snapshot is saved');
+
+  cluster.mayRetry = true;
+  await cluster.upgrade();
+  t.equal(cluster.events.at(-1), 'a kept');
+
+  const mended = new Cluster(returnedFrom('earlier'));
+  mended.mayRetry = false;
+  await mended.upgrade();
+  t.equal(mended.events.at(-1), 'a kept');
 });
 
 t.test('a node that stays away ends the wait', async (t) => {

@@ -8,13 +8,16 @@ import {
   sendArchive,
   startTrial,
   type UpgradeContext,
+  whyReturned,
 } from './node-steps.ts';
-import { type ClusterNode, type DescribedNode, isStaged, planUpgrade } from './plan.ts';
+import { type ClusterNode, type DescribedNode, isStaged, type Plan, planUpgrade } from './plan.ts';
 
 export interface RollingUpgrade extends UpgradeContext {
   readonly archives: readonly Archive[];
   /** The nodes, in the order of their upgrades. */
   readonly nodes: readonly ClusterNode[];
+  /** Whether a node may try an archive from which it has returned before. */
+  readonly mayRetry: boolean;
   readonly takeSnapshot: () => Promise<void>;
   /** Returns a sentence for each obstacle to a restart of the server's balsad. */
   readonly obstaclesToRestart: (server: string) => Promise<readonly string[]>;
@@ -69,12 +72,24 @@ async function whenHealthy(
   }
 }
 
+/** A Job repeats a failed command for ever, and each trial of a bad release would take a server down again. */
+function refuseRetry(upgrades: Plan['upgrades']): void {
+  for (const { node, archive } of upgrades) {
+    if (node.attempt?.phase !== 'returned' || node.attempt.sha256 !== archive.sha256) continue;
+    const advice = 'fix the cause, and then upgrade without --no-retry';
+    throw new Error(
+      `${node.name} has tried this archive before, and returned to ${node.version}, because ${whyReturned(node.attempt)}\nhint: ${advice}`,
+    );
+  }
+}
+
 /** Upgrades one node at a time, and stops at the first failure. All progress is on the nodes, so another run resumes. */
 export async function upgradeCluster(upgrade: RollingUpgrade): Promise<void> {
   const { nodes, archives, report } = upgrade;
   const { upgrades, skipped, obstacles } = planUpgrade(await whenHealthy(upgrade, nodes), archives);
   for (const { name, refusal } of skipped) report(name, 'skipped', `skipped: ${refusal || 'it is named by --skip'}`);
   if (obstacles.length > 0) throw new Error(`the upgrade cannot start:${listed(obstacles)}`);
+  if (!upgrade.mayRetry) refuseRetry(upgrades);
   if (upgrades.length > 0) await upgrade.takeSnapshot();
   for (const [index, { node, archive }] of upgrades.entries()) {
     report(node.name, 'starting', `${node.role}, from ${node.version} (${index + 1} of ${upgrades.length})`);

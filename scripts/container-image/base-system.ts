@@ -15,7 +15,7 @@ import { unpackPackages } from '../lib/debian.ts';
 
 const packages = [
   ...['base-files', 'netbase', 'ca-certificates', 'openssl', 'tini'],
-  ...['dash', 'coreutils', 'findutils', 'grep', 'sed', 'util-linux', 'mount'],
+  ...['dash', 'coreutils', 'findutils', 'grep', 'sed', 'util-linux', 'mount', 'tar', 'gzip'],
 ];
 
 /** Patterns of tar. Each package's copyright file stays. */
@@ -37,7 +37,7 @@ const links: Readonly<Record<string, string>> = {
 };
 
 const directories = ['.run', 'run', 'var/lib/balsa'];
-const scripts = ['entrypoint', 'balsa-ready'];
+const scripts = ['entrypoint', 'balsa-ready', 'balsa-upgrade'];
 
 /** Writes the files that Debian's package scripts would, and ours, into `stage`. */
 async function stageOwnFiles(debian: string, stage: string): Promise<void> {
