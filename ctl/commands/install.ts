@@ -46,6 +46,7 @@ import {
   withCopiedFiles,
   withK3sWordsLast,
 } from '../installation/k3s-installer.ts';
+import { lastLogLines } from '../installation/last-log-lines.ts';
 import { linkNode, placeFiles, removeFiles, sourceTree } from '../installation/program-files.ts';
 import {
   inheritedProxy,
@@ -88,9 +89,7 @@ function restart(): void {
   try {
     systemctl('restart', unit);
   } catch (error) {
-    spawnSync('journalctl', ['--unit', unit, '--since', since, '--lines', '10', '--output', 'cat', '--no-pager'], {
-      stdio,
-    });
+    process.stderr.write(lastLogLines(unit, since));
     throw error;
   }
 }

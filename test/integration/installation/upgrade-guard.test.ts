@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { crowdedJournal } from '../../../ctl/installation/testing/crowded-journal.ts';
 import { smallArchive } from '../../../ctl/upgrade/testing/small-archive.ts';
 import { NodeUpgrader } from '../../../daemon/cluster/upgrade/node-upgrader.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
@@ -27,7 +28,7 @@ const programs = {
   // A copy of the device lacks what is only in the page cache.
   'cut-power': '[ ! -d cuts ] || cp --sparse=always image "cuts/$(date +%s%N)"',
   sync: '/bin/sync "$@"; cut-power',
-  journalctl: 'echo last words',
+  journalctl: crowdedJournal,
   systemctl: `case $* in
     show*) cat pid ;;
     enable*) ln -sf balsa-upgrade.service disk/units/enabled ;;
