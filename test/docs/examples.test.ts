@@ -48,6 +48,25 @@ t.teardown(async () => {
 
 await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
 
+/** system-upgrade-controller's kind, with those of its fields that the manual uses. */
+const planFields = 'version concurrency jobActiveDeadlineSecs serviceAccountName nodeSelector tolerations upgrade';
+const anyValue = { 'x-kubernetes-preserve-unknown-fields': true };
+const planSpec = {
+  type: 'object',
+  properties: Object.fromEntries(planFields.split(' ').map((name) => [name, anyValue])),
+};
+const planSchema = { openAPIV3Schema: { type: 'object', properties: { spec: planSpec } } };
+await http.post('/api/v1/namespaces', { metadata: { name: 'system-upgrade' } });
+await http.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+  metadata: { name: 'plans.upgrade.cattle.io' },
+  spec: {
+    group: 'upgrade.cattle.io',
+    scope: 'Namespaced',
+    names: { kind: 'Plan', plural: 'plans' },
+    versions: [{ name: 'v1', served: true, storage: true, schema: planSchema }],
+  },
+});
+
 await createCrds(server.api.clientFor(administrator));
 for (const crd of gatewayCrds) await http.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', crd);
 await until(async () =>
