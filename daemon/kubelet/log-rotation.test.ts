@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fs, { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
@@ -73,6 +73,14 @@ t.test('after a kill between the rename and the reopening, the log is reopened',
   writeFileSync(logPath + old(1), 'the runtime still writes here');
   await rotation.rotate(now);
   t.strictSame(files(), ['0.log', `0.log${old(1)}`]);
+});
+
+t.test('a compressed log is readable by no more users than the original', async (t) => {
+  const { rotation, logPath } = await node(t, 5);
+  for (const suffix of ['', old(1)]) writeFileSync(logPath + suffix, long, { mode: 0o600 });
+  await rotation.rotate(now);
+  await rotation.compress();
+  t.equal(statSync(`${logPath}${old(1)}.gz`).mode & 0o777, 0o600);
 });
 
 t.test('what a kill during compression leaves does not count as a log', async (t) => {

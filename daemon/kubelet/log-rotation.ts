@@ -15,8 +15,8 @@ import type { ContainerRuntime } from './runtime.ts';
 async function compress(path: string, signal: AbortSignal | undefined): Promise<void> {
   const part = `${path}.tmp`;
   try {
-    const { atime, mtime } = await stat(path);
-    await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { flush: true }), { signal });
+    const { atime, mtime, mode } = await stat(path);
+    await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { mode, flush: true }), { signal });
     // `logs --since` passes over old files by their time.
     await utimes(part, atime, mtime);
     await rename(part, `${path}.gz`);
