@@ -35,6 +35,10 @@ export async function firstFillOf(
   target: LocalPath,
   node: Node | undefined,
 ): Promise<{ readonly operation?: VolumeOperation; readonly problem?: string }> {
+  // Velero restores a claim with its annotations but without its data source, and then writes the files itself.
+  // The files of an older backup, which an annotation may still name, must not be mixed in.
+  if (!claim.spec.dataSourceRef && !claim.spec.dataSource) return {};
+
   const [backup, cloned] = [backupNamedBy(claim), clonedClaimOf(claim)];
   if (backup === undefined && cloned === undefined) return {};
   if (node !== undefined && !runsVolumeJobs(node))
