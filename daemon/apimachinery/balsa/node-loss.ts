@@ -7,7 +7,7 @@
 // 3. Moving a volume's writer needs proof that the old writer can acknowledge nothing. No verdict gives that proof.
 //    Agreement only lets the leader ask for a failover, and the arbiter of the replicated volume decides.
 import { findCondition } from '../conditions.ts';
-import type { Node } from '../types/core-v1.ts';
+import type { Node, Pod } from '../types/core-v1.ts';
 
 /** True while the node is silent, and absent otherwise. Its reason is a `NodeLoss`, and its message names the witnesses. */
 export const nodeLossCondition = 'HeartbeatLost';
@@ -33,6 +33,15 @@ export function isSilent(node: Node | null | undefined): boolean {
 
 /** Only `balsad` is silent: the machine answers. */
 export const isOnlyDaemonSilent = (node: Node): boolean => nodeLossOf(node) === 'DaemonSilent';
+
+/** The reason of a pod's Ready condition that is false only because its `balsad` is silent. */
+export const presumedServing = 'PresumedServing';
+
+/** Such a pod stays a ready endpoint of a Service that has no other. */
+export function isPresumedServing(pod: Pod): boolean {
+  const ready = findCondition(pod.status?.conditions, 'Ready');
+  return ready?.status === 'False' && ready.reason === presumedServing;
+}
 
 /** The machine does not answer, alone or among many. That is enough to steer traffic away from it. */
 export function isSuspectedDown(node: Node): boolean {

@@ -1,5 +1,5 @@
 import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
-import { isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
+import { isPresumedServing, isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -11,7 +11,7 @@ import type { ControllerContext } from '../controller-context.ts';
 import { indexPodsByNode } from '../node/node-lifecycle.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { podIpsOf } from './pod-endpoint.ts';
-import { withUnreachableUnready } from './unreachable-endpoints.ts';
+import { withLastEndpointsReady, withUnreachableUnready } from './unreachable-endpoints.ts';
 
 /** A Service without a selector has its endpoints from somebody else. */
 export function hasSelector(service: Service): boolean {
@@ -23,6 +23,7 @@ function isSameEndpoint(pod: Pod, old: Pod): boolean {
   return (
     pod.status?.phase === old.status?.phase &&
     isPodReady(pod) === isPodReady(old) &&
+    isPresumedServing(pod) === isPresumedServing(old) &&
     isTerminating(pod) === isTerminating(old) &&
     fastFailoverChoiceOf(pod) === fastFailoverChoiceOf(old) &&
     pod.spec?.nodeName === old.spec?.nodeName &&
@@ -34,7 +35,7 @@ function isSameEndpoint(pod: Pod, old: Pod): boolean {
 
 export interface ServiceSources {
   readonly services: Informer<Service>;
-  /** The pods that the Service selects. Those that its clients are to avoid are shown as not Ready. */
+  /** The pods that the Service selects. Each is shown as Ready if the Service's clients are to use it. */
   podsOf(service: Service): Pod[];
   /** Queues the Services that select a pod of the node. */
   queueServicesOn(nodeName: string): void;
@@ -80,7 +81,8 @@ export function watchServices(context: ControllerContext, queue: (key: string) =
     queueServicesOn,
     podsOf(service) {
       const selected = selectedBy(podInformer, service.metadata.namespace, mapSelector(service));
-      return fastFailover ? withUnreachableUnready(service, selected, isUnreachable) : selected;
+      if (!fastFailover) return selected;
+      return withUnreachableUnready(service, withLastEndpointsReady(selected, isUnreachable), isUnreachable);
     },
   };
 }

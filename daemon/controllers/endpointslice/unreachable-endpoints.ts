@@ -4,6 +4,7 @@
 // A suspicion may be wrong, so it never takes away the last endpoints of a Service's port. It comes from the leader's own
 // probes or from its verdict, so no agent can remove the endpoints of another node.
 import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
+import { isPresumedServing } from '../../apimachinery/balsa/node-loss.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { belongsInEndpoints, endpointPortsOf, podIpsOf } from './pod-endpoint.ts';
@@ -14,18 +15,26 @@ function offersOf(service: Service, pod: Pod): string[] {
   return podIpsOf(pod).flatMap((ip) => ports.map((port) => `${ip.includes(':') ? 'IPv6' : 'IPv4'} ${port}`));
 }
 
-function asUnready(pod: Pod): Pod {
-  const conditions = pod.status?.conditions?.map((one) => (one.type === 'Ready' ? { ...one, status: 'False' } : one));
+function withReadiness(pod: Pod, status: 'True' | 'False'): Pod {
+  const conditions = pod.status?.conditions?.map((one) => (one.type === 'Ready' ? { ...one, status } : one));
   return { ...pod, status: { ...pod.status, conditions } };
+}
+
+const servingAmong = (pods: Pod[], isUnreachable: (pod: Pod) => boolean): Pod[] =>
+  pods.filter((pod) => !isUnreachable(pod) && isPodReady(pod) && belongsInEndpoints(pod, false));
+
+/** A pod that is unready only because its `balsad` is silent gets a Service's traffic until another pod can take it. */
+export function withLastEndpointsReady(pods: Pod[], isUnreachable: (pod: Pod) => boolean): Pod[] {
+  if (!pods.some(isPresumedServing) || servingAmong(pods, isUnreachable).length > 0) return pods;
+  return pods.map((pod) => (isPresumedServing(pod) ? withReadiness(pod, 'True') : pod));
 }
 
 /** Returns a Service's pods as its endpoints are to show them. */
 export function withUnreachableUnready(service: Service, pods: Pod[], isUnreachable: (pod: Pod) => boolean): Pod[] {
   if (!pods.some(isUnreachable) || pods.some((pod) => fastFailoverChoiceOf(pod) === false)) return pods;
 
-  const serving = pods.filter((pod) => !isUnreachable(pod) && isPodReady(pod) && belongsInEndpoints(pod, false));
-  const offered = new Set(serving.flatMap((pod) => offersOf(service, pod)));
+  const offered = new Set(servingAmong(pods, isUnreachable).flatMap((pod) => offersOf(service, pod)));
   const isAvoided = (pod: Pod): boolean =>
     isUnreachable(pod) && offersOf(service, pod).every((offer) => offered.has(offer));
-  return pods.map((pod) => (isAvoided(pod) ? asUnready(pod) : pod));
+  return pods.map((pod) => (isAvoided(pod) ? withReadiness(pod, 'False') : pod));
 }

@@ -1,9 +1,15 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { isOnlyDaemonSilent, nodeLossOf } from '../../apimachinery/balsa/node-loss.ts';
+import {
+  isOnlyDaemonSilent,
+  isPresumedServing,
+  nodeLossOf,
+  presumedServing,
+} from '../../apimachinery/balsa/node-loss.ts';
+import { operatorOfPod } from '../../apimachinery/balsa/operators.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
-import { leases, nodes, pods } from '../../apimachinery/types/resources.ts';
+import { leases, nodes, pods, statefulsets } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { runningTime } from '../../lib/running-time.ts';
@@ -13,7 +19,7 @@ import { objectKey } from '../object-key.ts';
 import { type Assessment, assessNode, type NodeHealth, readinessOf } from './node-health.ts';
 import { noScheduleTaints, writeTaints } from './node-taints.ts';
 import { NoExecuteTainter } from './noexecute-tainter.ts';
-import { lastEndpointTest, markNotReady, standbyTest } from './pod-readiness.ts';
+import { lastEndpointTest, markNotReady } from './pod-readiness.ts';
 import { readFresh } from './read-fresh.ts';
 
 const monitorKey = 'monitor';
@@ -41,7 +47,7 @@ class NodeLifecycle {
   readonly #leases;
   readonly #podsOn: (nodeName: string) => readonly Pod[];
   readonly #isLastEndpoint: (pod: Pod) => boolean;
-  readonly #hasStandby: (pod: Pod) => boolean;
+  readonly #hasOperator: (pod: Pod) => boolean;
   /** By UID. */
   readonly #health = new Map<string | undefined, NodeHealth>();
   readonly #tainter: NoExecuteTainter;
@@ -65,7 +71,9 @@ class NodeLifecycle {
     this.#leases = context.informer(leases);
     this.#podsOn = indexPodsByNode(context.informer(pods));
     this.#isLastEndpoint = lastEndpointTest(context);
-    this.#hasStandby = standbyTest(context);
+    const sets = context.informer(statefulsets);
+    this.#hasOperator = (pod) =>
+      operatorOfPod(pod, (namespace, name) => sets.lister.get(`${namespace}/${name}`)) !== undefined;
     const monitor = context.reconciler('node_monitor', 1, async () => {
       monitor.addAfter(monitorKey, context.settings.nodeMonitorPeriodMs);
       await this.#monitor();
@@ -136,15 +144,24 @@ class NodeLifecycle {
     return written;
   }
 
-  /** A silent kubelet cannot take its pods out of service. One that reports NotReady still speaks for them. */
+  /**
+   * A silent kubelet cannot take its pods out of service. One that reports NotReady still speaks for them.
+   *
+   * While the machine answers, a Service's last endpoint probably still serves, so its pod stays Ready. But an operator
+   * promotes a standby only once the primary is not Ready, and nobody would report that primary's crash. An operator's
+   * pod therefore turns unready, as on Kubernetes, with a reason for which its Service keeps it as the last endpoint.
+   */
   async #markPodsNotReady(node: Node): Promise<void> {
     const { client, settings } = this.#context;
-    let ready = this.#podsOn(node.metadata.name ?? '').filter(isPodReady);
-    if (settings.fastFailover && this.#isMachineUp(node))
-      ready = ready.filter((pod) => !this.#isLastEndpoint(pod) || this.#hasStandby(pod));
-    if (ready.length === 0 || readinessOf(await client.get(nodes, objectKey(node))) !== 'Unknown') return;
-    for (const pod of ready)
-      await markNotReady(this.#context, pod).catch((err: unknown) =>
+    const mayServe = settings.fastFailover && this.#isMachineUp(node);
+    const marks = this.#podsOn(node.metadata.name ?? '').flatMap((pod): { pod: Pod; reason?: string }[] => {
+      if (!isPodReady(pod) && !isPresumedServing(pod)) return [];
+      if (!mayServe || !this.#isLastEndpoint(pod)) return [{ pod }];
+      return isPodReady(pod) && this.#hasOperator(pod) ? [{ pod, reason: presumedServing }] : [];
+    });
+    if (marks.length === 0 || readinessOf(await client.get(nodes, objectKey(node))) !== 'Unknown') return;
+    for (const { pod, reason } of marks)
+      await markNotReady(this.#context, pod, reason).catch((err: unknown) =>
         this.#logger.warn({ err, ...objectKey(pod) }, 'cannot mark a pod as not ready'),
       );
   }

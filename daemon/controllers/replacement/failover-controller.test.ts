@@ -1,6 +1,13 @@
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { pod, workload } from '../../apimachinery/testing/objects.ts';
-import { deployments, leases, pods, services, statefulsets } from '../../apimachinery/types/resources.ts';
+import {
+  deployments,
+  endpointslices,
+  leases,
+  pods,
+  services,
+  statefulsets,
+} from '../../apimachinery/types/resources.ts';
 import { defaultEvictionLimits } from '../node/zone-disruption.ts';
 import { ThreeNodes, writesToShare } from './testing/three-nodes.ts';
 
@@ -178,26 +185,58 @@ const controlledBy = (apiVersion: string, kind: string) => ({
 const ofOperator = controlledBy('example.org/v1', 'Database');
 const ofStatefulSet = controlledBy('apps/v1', 'StatefulSet');
 
+/** The pods `primary` on a and `standby` on b. The Service `web` selects the primary, and `all` selects both. */
+async function startDatabase(t: Test, podOwner: object, setOwner: object = {}) {
+  const cluster = await ThreeNodes.start(t, { controllers: ['endpointslice-controller'] });
+  const metadata = { namespace: 'default', name: 'db', uid: 'StatefulSet', ...setOwner };
+  cluster.client.seed(statefulsets, { ...workload('db', {}), metadata });
+  for (const [name, selector] of Object.entries({ web: { role: 'primary' }, all: { app: 'db' } })) {
+    const spec = { selector, ipFamilies: ['IPv4'], ports: [{ port: 5432, targetPort: 5432, protocol: 'TCP' }] };
+    await cluster.client.create(services, { metadata: { namespace: 'default', name }, spec });
+  }
+  const instance = (role: string, nodeName: string, ip: string) => {
+    const status = { phase: 'Running', podIP: ip, podIPs: [{ ip }], conditions: [{ type: 'Ready', status: 'True' }] };
+    return pod(role, { nodeName }, { labels: { app: 'db', role }, ...podOwner }, status);
+  };
+  cluster.client.seed(pods, instance('primary', 'a', '10.244.0.2'));
+  cluster.client.seed(pods, instance('standby', 'b', '10.244.1.2'));
+
+  /** The nodes of a Service's ready endpoints. */
+  const servedBy = async (service: string): Promise<string> => {
+    await cluster.advance(2);
+    return (await cluster.all(endpointslices))
+      .filter(({ metadata }) => metadata.labels?.['kubernetes.io/service-name'] === service)
+      .flatMap(({ endpoints }) => endpoints ?? [])
+      .flatMap(({ conditions, nodeName }) => (conditions?.ready ? [nodeName] : []))
+      .sort()
+      .join(' ');
+  };
+
+  await cluster.judge('a', 'DaemonSilent');
+  await cluster.pass(80);
+  return { cluster, servedBy };
+}
+
 for (const [name, podOwner, setOwner, expected] of [
   ["an operator's primary turns unready", ofOperator, {}, 'a:unready b'],
   ["the primary of an operator's StatefulSet turns unready", ofStatefulSet, ofOperator, 'a:unready b'],
   ['the primary of a plain StatefulSet stays Ready', ofStatefulSet, {}, 'a b'],
 ] as const)
-  t.test(`when its balsad is silent and a standby is Ready, ${name}`, async (t) => {
-    const cluster = await ThreeNodes.start(t);
-    const metadata = { namespace: 'default', name: 'db', uid: 'StatefulSet', ...setOwner };
-    cluster.client.seed(statefulsets, { ...workload('db', {}), metadata });
-    cluster.client.seed(services, { metadata: web, spec: { selector: { role: 'primary' } } });
-    const instance = (role: string, nodeName: string, status: string) =>
-      pod(role, { nodeName }, { labels: { role }, ...podOwner }, { conditions: [{ type: 'Ready', status }] });
-    cluster.client.seed(pods, instance('primary', 'a', 'True'));
-    cluster.client.seed(pods, instance('standby', 'b', 'False'));
-
-    await cluster.judge('a', 'DaemonSilent');
-    await cluster.pass(80);
-    t.equal(await cluster.layout(), 'a b:unready', 'no standby could take over');
-
-    await cluster.setCondition(pods, await cluster.podOn('b'), { type: 'Ready', status: 'True' });
-    await cluster.pass(10);
+  t.test(`when its balsad is silent, ${name}, and stays the last endpoint`, async (t) => {
+    const { cluster, servedBy } = await startDatabase(t, podOwner, setOwner);
     t.equal(await cluster.layout(), expected);
+    t.equal(await servedBy('web'), 'a');
+
+    await cluster.judge('a', 'MachineUnreachable');
+    await cluster.pass(10);
+    t.equal(await servedBy('web'), '', 'not after its machine has gone too');
   });
+
+t.test("an operator's unready primary gets no traffic that another pod can take", async (t) => {
+  const { cluster, servedBy } = await startDatabase(t, ofOperator);
+  t.equal(await servedBy('all'), 'b');
+
+  const promotion = { metadata: { labels: { role: 'primary' } } };
+  await cluster.client.patch(pods, { namespace: 'default', name: 'standby' }, promotion, { type: 'merge' });
+  t.equal(await servedBy('web'), 'b');
+});
