@@ -1,33 +1,77 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { node, pod } from '../../apimachinery/testing/objects.ts';
-import { nodes, pods } from '../../apimachinery/types/resources.ts';
+import { nodes, poddisruptionbudgets, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { drain } from './drain.ts';
 
 const store = { store: { status: async () => ({}), members: async () => [] } };
+const ready = { conditions: [{ type: 'Ready', status: 'True' }] };
+const budgetKey = { namespace: 'default', name: 'primary' };
+
+const setRole = (client: FakeClient, name: string, role: string) =>
+  client.patch(pods, { namespace: 'default', name }, { metadata: { labels: { role } } }, { type: 'merge' });
+
+type Step = (client: FakeClient) => Promise<unknown>;
+const wait: Step = async () => {};
+const demote: Step = (client) => setRole(client, 'primary', 'none');
+const promote: Step = (client) => setRole(client, 'standby', 'primary');
+const deleteBudget: Step = (client) => client.delete(poddisruptionbudgets, budgetKey);
+
+/**
+ * Drains the primary's node. From the cordon on, its operator takes one step each time that the drain has listed the
+ * node's pods. Returns the evictions and the steps in their order.
+ */
+async function drainPrimary(steps: Step[], { fastFailover = true, seconds = 60 } = {}): Promise<string> {
+  const client = new FakeClient();
+  client.seed(nodes, node('a'));
+  for (const [role, nodeName] of Object.entries({ primary: 'a', web: 'a', standby: 'b' }))
+    client.seed(pods, pod(role, { nodeName }, { labels: { role } }, ready));
+  const spec = { minAvailable: 1, selector: { matchLabels: { role: 'primary' } } };
+  client.seed(poddisruptionbudgets, { metadata: budgetKey, spec, status: { disruptionsAllowed: 0 } });
+
+  const history: string[] = [];
+  const list = client.list.bind(client);
+  client.list = async (resource, options) => {
+    const listed = await list(resource, options);
+    const isCordoned = (await client.get(nodes, { name: 'a' })).spec?.unschedulable;
+    const step = isCordoned && options?.fieldSelector === 'spec.nodeName=a' ? steps.shift() : undefined;
+    if (step !== undefined && step !== wait) history.push(step.name);
+    await step?.(client);
+    return listed;
+  };
+  client.createSubresource = async (_resource, key, _subresource, eviction) => {
+    const isPrimary = (await client.get(pods, key)).metadata.labels?.['role'] === 'primary';
+    if (isPrimary && (await list(poddisruptionbudgets)).items.length > 0)
+      throw apiError('TooManyRequests', 'the budget forbids it');
+    if (eviction.deleteOptions?.dryRun) return eviction;
+
+    history.push(`evict ${key.name}`);
+    await client.delete(pods, key, { gracePeriodSeconds: 0 });
+    return eviction;
+  };
+
+  const { left } = await drain({ client, store, fastFailover }, { node: 'a', seconds, force: true });
+  return [...history, ...left.map((name) => `leave ${name}`)].join(', ');
+}
+
+t.jobs = 5;
 
 for (const fastFailover of [true, false])
-  t.test(
-    `a primary that the cordon frees from its budget is evicted last (fast-failover=${fastFailover})`,
-    async (t) => {
-      const client = new FakeClient();
-      client.seed(nodes, node('a'));
-      for (const name of ['primary', 'web']) client.seed(pods, pod(name, { nodeName: 'a' }));
+  t.test(`a demoted primary is evicted once it has a successor (fast-failover=${fastFailover})`, async (t) => {
+    const history = await drainPrimary([demote, wait, promote], { fastFailover });
+    t.equal(history, 'demote, evict web, promote, evict primary');
+  });
 
-      const evicted: string[] = [];
-      client.createSubresource = async (_resource, key, _subresource, eviction) => {
-        const { spec } = await client.get(nodes, { name: 'a' });
-        if (key.name === 'primary' && !spec?.unschedulable) throw apiError('TooManyRequests', 'the budget forbids it');
-        if (eviction.deleteOptions?.dryRun) return eviction;
+t.test('a switchover that begins late is awaited too', async (t) => {
+  const history = await drainPrimary([...Array(6).fill(wait), demote, wait, promote]);
+  t.equal(history, 'evict web, demote, promote, evict primary');
+});
 
-        evicted.push(key.name);
-        await client.delete(pods, key, { gracePeriodSeconds: 0 });
-        return eviction;
-      };
+t.test('a pod whose budget is deleted is evicted at once', async (t) => {
+  t.equal(await drainPrimary([wait, deleteBudget, promote]), 'evict web, deleteBudget, evict primary, promote');
+});
 
-      const { left } = await drain({ client, store, fastFailover }, { node: 'a', seconds: 60, force: true });
-      t.strictSame(left, []);
-      t.strictSame(evicted, ['web', 'primary']);
-    },
-  );
+t.test('a demoted primary that gets no successor is evicted in time', async (t) => {
+  t.equal(await drainPrimary([demote], { seconds: 10 }), 'demote, evict web, evict primary');
+});

@@ -16,12 +16,11 @@ import { errorMessage } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { waitForSwitches } from '../../local-path/control-api/index.ts';
 import { DrainReplacements } from './drain-replacements.ts';
+import { watchSwitchovers } from './drain-switchovers.ts';
 import { type Drainer, delaysCordon, describeObstacles, obstaclesToLeaving, podsToEvict } from './node-obstacles.ts';
 
 const retryMs = 1000;
 const addressHandOverMs = 2000;
-/** As long as `kubectl drain` pauses after a budget's refusal. */
-const switchoverMs = 5000;
 const dryRun = { dryRun: ['All'] };
 const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
@@ -173,25 +172,10 @@ async function requestEviction(
   }
 }
 
-/**
- * Call this just before the cordon. Returns an `evict` that at first spares the pods that a budget holds now.
- *
- * A database's operator answers the cordon with a switchover, and takes the old primary out of its budget at once. If
- * the eviction arrives before that primary has heard of the switchover, PostgreSQL refuses new clients and waits for its
- * old ones, which holds up the switchover for minutes.
- */
+/** Call this just before the cordon. Returns an `evict` that spares a primary during its switchover. */
 async function prepareEvictions(client: ApiClient, request: DrainNodeRequest): Promise<(pod: Pod) => Promise<boolean>> {
-  const found = await podsToEvict(client, request.node);
-  // The real eviction reports an error of the dry run.
-  const answers = await Promise.allSettled(found.map((pod) => requestEviction(client, pod, dryRun)));
-  const isHeld = answers.map((answer) => answer.status === 'fulfilled' && answer.value === 'heldByBudget');
-  const held = new Set(found.filter((_, index) => isHeld[index]).map(keyOf));
-  const sparedUntil = performance.now() + Math.min(switchoverMs, (request.seconds * 1000) / 2);
-
-  return async (pod) => {
-    if (held.has(keyOf(pod)) && performance.now() < sparedUntil) return false;
-    return evict(client, pod, request);
-  };
+  const awaitsSwitchover = await watchSwitchovers(client, request);
+  return async (pod) => !(await awaitsSwitchover(pod)) && evict(client, pod, request);
 }
 
 /** Returns whether the pod is stopping now. A pod that is held is asked again as long as there is time. */
