@@ -3,16 +3,18 @@ import { findCondition, isConditionTrue, isPodReady } from '../../../daemon/apim
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { pods as podResource, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { hasCompleted, isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
 import { podGraceMs, startingMs } from '../../../daemon/health/rules/progress.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
+import { isSlowToStop, servicesWaitingFor, withoutEndpoint } from '../../../daemon/health/rules/slow-stop.ts';
 import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, nameOf } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { allOf, type Check, findingsOf, firstOf, ifSound, type Walk } from '../walk.ts';
-import { since } from '../words.ts';
+import { commandFor, since } from '../words.ts';
 import { checkPodClaims } from './claim.ts';
 import { checkContainers } from './container.ts';
 import { checkFinalizers } from './finalizers.ts';
@@ -23,6 +25,7 @@ import { checkPodPolicies } from './network-policy.ts';
 import { endedByCluster } from './pod-ended.ts';
 import { followPaths } from './pod-network.ts';
 import { atRisk, isKnownReady, nodeDown, troubledNodes } from './pod-node.ts';
+import { topOwner } from './pod-owner.ts';
 import { checkReferences } from './pod-references.ts';
 import { isBeingSetUp, nodeLogStep, setUpFailed } from './pod-set-up.ts';
 import { shimSilent, silentShimEvent } from './pod-shim.ts';
@@ -31,11 +34,30 @@ import { checkLingering } from './sidecar.ts';
 import { checkSubPaths } from './silent-references.ts';
 import { openWarnings } from './warning-events.ts';
 
+const withinGracePeriod: Check<Pod> = (pod, { facts }) => {
+  const selection = { namespace: pod.metadata.namespace, optional: true };
+  const waiting = isSlowToStop(pod, facts.now)
+    ? servicesWaitingFor(pod, topOwner(pod, facts), {
+        services: facts.list(services, selection) ?? [],
+        pods: facts.list(podResource, selection) ?? [],
+      })
+    : [];
+  if (waiting.length === 0)
+    return { id: 'Terminating', severity: 'waiting', summary: 'it is shutting down, within its grace period' };
+  return {
+    id: 'Terminating',
+    severity: 'fault',
+    summary: `it is still shutting down, and ${withoutEndpoint(waiting)}`,
+    evidence: [`its grace period ends at ${pod.metadata.deletionTimestamp}`],
+    next: 'see what it waits for, such as clients that stay connected. Do not force its deletion, because it still runs',
+    command: commandFor(pod, 'balsactl logs', pod.metadata.name ?? ''),
+  };
+};
+
 const stopping: Check<Pod> = (pod, walk) => {
   const { deletionTimestamp, finalizers = [] } = pod.metadata;
   if (finalizers.length > 0 && !statusesOf(pod).some(({ state }) => state?.running)) return checkFinalizers(pod, walk);
-  if (since(deletionTimestamp, walk.facts) < podGraceMs)
-    return { id: 'Terminating', severity: 'waiting', summary: 'it is shutting down, within its grace period' };
+  if (since(deletionTimestamp, walk.facts) < podGraceMs) return withinGracePeriod(pod, walk);
   const warning = walk.facts.events(pod).find(({ type }) => type === 'Warning');
   return {
     id: 'Terminating',

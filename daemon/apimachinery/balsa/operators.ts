@@ -17,6 +17,11 @@ export function operatorOf(object: KubernetesObject): OwnerReference | undefined
 
 export type StatefulSetLookup = (namespace: string, name: string) => KubernetesObject | null | undefined;
 
+export const lookupAmong =
+  (sets: readonly KubernetesObject[]): StatefulSetLookup =>
+  (namespace, name) =>
+    sets.find(({ metadata }) => metadata?.namespace === namespace && metadata.name === name);
+
 /** Returns the custom resource that controls the pod, itself or through a StatefulSet. */
 export function operatorOfPod(pod: Pod, statefulSet: StatefulSetLookup): OwnerReference | undefined {
   const owner = controllerOf(pod);

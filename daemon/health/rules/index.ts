@@ -9,6 +9,7 @@ import { nodeWarnings } from './node-warnings.ts';
 import { lostNodeRule, nodeRule } from './nodes.ts';
 import { routeRules } from './routes.ts';
 import { pluginRule, readinessRule, storeRule } from './servers.ts';
+import { slowStopRule } from './slow-stop.ts';
 import { twoServers } from './two-servers.ts';
 import { volumeSpace } from './volume-space.ts';
 import { divergedCopyRule, volumeRule } from './volumes.ts';
@@ -29,6 +30,7 @@ export const objectRules: readonly ObjectRule[] = [
   divergedCopyRule,
   ...workloadRules,
   podRule,
+  slowStopRule,
   ...routeRules,
   volumeSpace,
   ...certificateRules,

@@ -283,6 +283,8 @@ function ownershipIn(facts: ObjectFacts): Ownership {
 
 export const applicationOf = (pod: Pod, facts: ObjectFacts): Subject => ownershipIn(facts).applicationOf(pod);
 
+export const topOwnerOf = (pod: Pod, facts: ObjectFacts): KubernetesObject => ownershipIn(facts).topOf(pod);
+
 export function applicationProblem(object: Subject, { reason, message, cause = message, since }: Trouble): Problem {
   return {
     id: `${object.kind.toLowerCase()}/${object.namespace}/${object.name}`,
