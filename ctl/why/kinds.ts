@@ -12,7 +12,7 @@ import { checkCronJob, checkJob, jobState } from './checks/jobs.ts';
 import { checkNamespace } from './checks/namespace.ts';
 import { checkBudget, checkNode, nodeState } from './checks/node.ts';
 import { checkPod, podState } from './checks/pod.ts';
-import { checkOwned, checkRelated } from './checks/related.ts';
+import { checkOwner, checkRelated, ownerState } from './checks/related.ts';
 import { checkRelease, checkRestOfRelease, followChartRelease, releaseState } from './checks/release.ts';
 import { checkService, serviceState } from './checks/service.ts';
 import { checkVolume } from './checks/volume.ts';
@@ -82,8 +82,9 @@ const kinds: Readonly<Record<string, Kind>> = {
 
 const otherKind: Kind = { check: checkConditions, covers: 'only its conditions, if it has any' };
 const ownerKind: Kind = {
-  check: allOf(checkConditions, checkOwned),
+  check: checkOwner,
   covers: 'its conditions and the objects that it owns',
+  state: ownerState,
 };
 
 function kindOf({ apiVersion = '', kind }: KubernetesObject): Kind {

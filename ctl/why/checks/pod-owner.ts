@@ -1,8 +1,9 @@
+import { operatorOf } from '../../../daemon/apimachinery/balsa/operators.ts';
 import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod, PodTemplateSpec } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { LabelSelector } from '../../../daemon/apimachinery/types/meta-v1.ts';
+import type { LabelSelector, OwnerReference } from '../../../daemon/apimachinery/types/meta-v1.ts';
 import {
   cronjobs,
   daemonsets,
@@ -16,7 +17,7 @@ import type { Remedy, Step } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';
 import { deleteCommand, inTurn, strategicPatchCommand } from '../remedies.ts';
 import type { Walk } from '../walk.ts';
-import { editCommand } from '../words.ts';
+import { commandFor, editCommand } from '../words.ts';
 
 const controllers: readonly Resource[] = [
   replicasets,
@@ -55,6 +56,10 @@ export function topOwner(object: KubernetesObject, facts: Facts): KubernetesObje
   return top;
 }
 
+/** Such as `cluster.example.org/db`. Several operators have a kind named Cluster. */
+export const operatorName = ({ apiVersion, kind, name }: OwnerReference): string =>
+  `${kind.toLowerCase()}.${apiVersion.split('/')[0]}/${name}`;
+
 function patchTemplate(owner: KubernetesObject, podSpec: object): Remedy {
   const template = { spec: { template: { spec: podSpec } } };
   const patch = owner.kind === 'CronJob' ? { spec: { jobTemplate: template } } : template;
@@ -64,6 +69,12 @@ function patchTemplate(owner: KubernetesObject, podSpec: object): Remedy {
 /** A step that changes a pod's spec: by a strategic merge patch of that spec where the change is known, else in the editor. */
 export function changeTemplate(object: KubernetesObject, { facts }: Walk, next: string, podSpec?: object): Step {
   const owner = topOwner(object, facts);
+  const operator = operatorOf(owner);
+  if (operator !== undefined)
+    return {
+      next: `${next}; make a change in ${operatorName(operator)}, because its operator writes the ${owner.kind}`,
+      command: commandFor(owner, 'balsactl edit', operatorName(operator)),
+    };
   if (owner.kind === 'Pod' || owner.kind === 'Job')
     return { next: `${next}; to change the ${owner.kind}, delete it and create it again` };
   const command = podSpec ? patchTemplate(owner, podSpec) : editCommand(owner);

@@ -1,16 +1,20 @@
+import { isPodActive, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type Cause, isTrouble, warning } from '../explanation.ts';
+import { type Cause, isFault, isTrouble, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
-import type { Check, Walk } from '../walk.ts';
+import { type Check, findingsOf, type Walk } from '../walk.ts';
+import { count } from '../words.ts';
 import { scales } from './autoscaler.ts';
+import { checkConditions } from './conditions.ts';
 import { httproutes } from './gateway.ts';
 import { usesOf } from './ingress.ts';
 import { contents } from './namespace.ts';
+import { isKnownReady } from './pod-node.ts';
 import type { Workload } from './pod-owner.ts';
 import { hasSelector, isMeantFor, selects } from './selector.ts';
 
@@ -75,11 +79,34 @@ export const checkRelated = (object: KubernetesObject, { facts, follow }: Walk):
     .filter((cause) => isTrouble(cause) && cause.path.length === 1)
     .map((cause) => ({ ...cause, ...warning }));
 
-/** Checks the objects that an operator has created for its custom resource. */
-export const checkOwned: Check<KubernetesObject> = (owner, { facts, follow }) =>
+const isOwnedBy = ({ metadata }: KubernetesObject, owner: KubernetesObject): boolean =>
+  metadata?.ownerReferences?.some(({ uid }) => uid === owner.metadata?.uid) ?? false;
+
+/**
+ * Checks the objects that an operator has created for its custom resource. One of its Services may be without pods on
+ * purpose, as that of a single database's standbys is. Otherwise the pods or the resource's conditions show the fault.
+ */
+const checkOwned: Check<KubernetesObject> = (owner, { facts, follow }) =>
   facts.thorough
     ? contents
         .flatMap((resource) => beside(owner, resource, facts))
-        .filter(({ metadata }) => metadata?.ownerReferences?.some(({ uid }) => uid === owner.metadata?.uid))
+        .filter((object) => isOwnedBy(object, owner))
         .flatMap(follow)
+        .filter((cause) => cause.id !== 'NoEndpoints' || isFault(cause))
     : undefined;
+
+/** A custom resource's conditions usually follow from the faults of what it owns, so those faults come first. */
+export const checkOwner: Check<KubernetesObject> = (owner, walk) => {
+  const ofOwned = findingsOf(checkOwned(owner, walk));
+  const conditions = checkConditions(owner);
+  if (!ofOwned.some(isFault)) return [...conditions, ...ofOwned];
+  return [...ofOwned, ...conditions.map((found) => (isFault(found) ? { ...found, ...warning } : found))];
+};
+
+/** Counts the pods that a custom resource owns itself. */
+export function ownerState(owner: KubernetesObject, facts: Facts): string {
+  const all = facts.list(resources.pods, { namespace: owner.metadata?.namespace, quiet: true }) ?? [];
+  const owned = all.filter((pod) => isOwnedBy(pod, owner) && !isPodTerminal(pod));
+  const ready = owned.filter((pod) => isPodActive(pod) && isKnownReady(pod, facts));
+  return owned.length === 0 ? '' : `${ready.length} of ${count(owned.length, 'pod')} ready`;
+}

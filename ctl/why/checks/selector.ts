@@ -1,5 +1,6 @@
 /** A Service's selector, against the workloads beside it. */
 
+import { operatorOf } from '../../../daemon/apimachinery/balsa/operators.ts';
 import { isPodActive } from '../../../daemon/apimachinery/conditions.ts';
 import { matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
@@ -15,7 +16,7 @@ import { nearestLabels } from '../near-miss.ts';
 import { commandLikePatch, patchCommand } from '../remedies.ts';
 import type { Found, Walk } from '../walk.ts';
 import { commandFor, editCommand, labelText, shortName, some } from '../words.ts';
-import { type Workload, workloadsIn } from './pod-owner.ts';
+import { operatorName, type Workload, workloadsIn } from './pod-owner.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -164,6 +165,16 @@ export function checkWithoutPods(service: Service, matching: readonly Pod[], wal
       const command = meant.length === 1 ? commandLikePatch(workload, line, { spec: { replicas: 1 } }) : undefined;
       return [{ id: 'ScaledToZero', severity: 'note', summary, next: 'to serve again, raise its replicas', command }];
     });
+  // An operator labels its pods by their roles. With another selector, a primary's clients could reach a standby.
+  const operator = operatorOf(service);
+  if (operator !== undefined)
+    return {
+      id: 'NoEndpoints',
+      ...warning,
+      summary: `no running pod of ${operatorName(operator)} has the labels ${labelText(service.spec.selector)}`,
+      next: 'its operator sets the selector and the labels, so change neither; unless this is intended, see why',
+      command: commandFor(service, 'balsactl why', operatorName(operator)),
+    };
   if (matching.length === 0) return matchesNothing(service, workloads, walk.facts);
   return {
     id: 'NoEndpoints',
