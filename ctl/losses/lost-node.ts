@@ -7,6 +7,7 @@ import {
   type NodeLoss,
   nodeLossOf,
 } from '../../daemon/apimachinery/balsa/node-loss.ts';
+import { adviceWithPeers, applicationWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import { staysWithNode } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import {
   isBeingReplaced,
@@ -146,6 +147,12 @@ const localVolume: Rule = ({ pod, node, objects }) => {
   // After a restore, the volume is on another node.
   if (!local || (local.node && local.node !== node.metadata.name)) return undefined;
 
+  const { namespace = '' } = pod.metadata;
+  const application = applicationWithPeers(
+    { namespace, claim: local.claim, node: keyOf(node) },
+    [pod, ...(objects.list(resources.pods, { namespace, ...optional }) ?? [])],
+    (_, name) => objects.get(resources.statefulsets, namespace, name, optional),
+  );
   const restore = local.node
     ? `run balsactl volume restore --from-node ${local.node} --to <node>`
     : 'restore your own backup into a new claim';
@@ -155,7 +162,9 @@ const localVolume: Rule = ({ pod, node, objects }) => {
     message: `cannot move, because the volume of claim ${local.claim} is on ${node.metadata.name}`,
     next: unlessRunning(
       node,
-      `bring the node back; or make sure that it is off, and ${restore}, which loses what was written since the last backup`,
+      application === undefined
+        ? `bring the node back; or make sure that it is off, and ${restore}, which loses what was written since the last backup`
+        : `bring the node back; or, once it is off for good: ${adviceWithPeers(application)}`,
     ),
   };
 };

@@ -1,6 +1,7 @@
 // The scheduler's reasons for refusing a node, in words and figures.
 
 import { isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
+import { adviceWithPeers, applicationWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import { collide } from '../../daemon/apimachinery/host-ports.ts';
 import { k3sLabelAdvice, nodeLabelFor } from '../../daemon/apimachinery/node-roles.ts';
 import { repellingEffects, untoleratedTaint } from '../../daemon/apimachinery/taints.ts';
@@ -104,20 +105,30 @@ function volumeElsewhere({ pod, listers, cache }: Cycle): Objection {
       termsText(volume.spec?.nodeAffinity?.required?.nodeSelectorTerms) || some(zones.map((zone) => zone.join('=')));
     return where ? `the volume of claim ${name} needs ${where}` : [];
   });
-  const lostNode = bound
-    .flatMap(({ volume }) => localPathOf(volume)?.node ?? [])
-    .find((name) => !cache.nodes.some((node) => node.name === name));
+  const found = { text: places.join(', ') || "the pod's volume is on another node", lacksVolume: true };
+  const lost = bound
+    .flatMap(({ name, volume }) => {
+      const node = localPathOf(volume)?.node;
+      return node === undefined ? [] : { namespace: pod.namespace, claim: name, node };
+    })
+    .find(({ node }) => !cache.nodes.some(({ name }) => name === node));
+  if (lost === undefined)
+    return {
+      ...found,
+      next: "change the pod's nodeSelector, affinity or tolerations so that it may run where its volume is; if no such node is left, bring it back, or give the pod a new claim and restore the data",
+    };
+
+  const placed = cache.nodes.flatMap((node) => [...node.pods.values()].map((one) => one.pod));
+  const application = applicationWithPeers(lost, [pod.pod, ...placed], (namespace, name) =>
+    listers.statefulSets.lister.get(`${namespace}/${name}`),
+  );
   return {
-    text: places.join(', ') || "the pod's volume is on another node",
-    lacksVolume: true,
-    ...(lostNode === undefined
-      ? {
-          next: "change the pod's nodeSelector, affinity or tolerations so that it may run where its volume is; if no such node is left, bring it back, or give the pod a new claim and restore the data",
-        }
-      : {
-          next: `bring node ${lostNode} back, restore its backups with balsactl volume restore --from-node ${lostNode} --to <node>, or delete the claim to do without its data`,
-          command: 'balsactl volume backups -A',
-        }),
+    ...found,
+    next:
+      application === undefined
+        ? `bring node ${lost.node} back, restore its backups with balsactl volume restore --from-node ${lost.node} --to <node>, or delete the claim to do without its data`
+        : `bring node ${lost.node} back; or, ${adviceWithPeers(application)}`,
+    command: 'balsactl volume backups -A',
   };
 }
 

@@ -1,11 +1,13 @@
 // Volumes that wait for an administrator's decision, each with the commands that make it.
 
 import { status } from '@grpc/grpc-js';
+import { adviceWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { divergedAdvice, divergedCause, importAdviceFor } from '../../daemon/health/rules/volumes.ts';
 import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
+import { type PeerLookup, readPeers } from './peers.ts';
 import { listVolumes, type VolumeRow, volumeRows } from './volume-rows.ts';
 
 export interface Decision {
@@ -16,24 +18,36 @@ export interface Decision {
   readonly isFault: boolean;
 }
 
-function messageFor({ volume, node, path, status, isNodeGone }: VolumeRow): string | undefined {
+function messageFor(
+  { volume, claim, node, path, status, isNodeGone }: VolumeRow,
+  peersOf?: PeerLookup,
+): string | undefined {
   if (status === 'Leftover')
     return `an interrupted move or restore has left files in ${path} on node ${node}. Delete that directory unless you need them`;
   if (status === 'Diverged') return `${divergedCause(node)}. ${divergedAdvice(volume, node)}`;
-  return isNodeGone && ['Bound', 'Missing'].includes(status)
+  if (!isNodeGone || !['Bound', 'Missing'].includes(status)) return undefined;
+
+  const [namespace = '', name = ''] = claim.split('/');
+  const application = peersOf?.({ namespace, claim: name, node });
+  return application === undefined
     ? `its node ${node} is not in the cluster. Restore its backup: balsactl volume restore --from-node ${node} --to <node>`
-    : undefined;
+    : `its node ${node} is not in the cluster; ${adviceWithPeers(application)}`;
 }
 
-export const decisionsOf = (rows: readonly VolumeRow[], volumes: readonly PersistentVolume[]): Decision[] =>
-  rows.flatMap((row) => {
+export async function decisionsOf(
+  client: ControlClient,
+  rows: readonly VolumeRow[],
+  volumes: readonly PersistentVolume[],
+): Promise<Decision[]> {
+  const peersOf = rows.some(({ isNodeGone }) => isNodeGone) ? await readPeers(client) : undefined;
+  return rows.flatMap((row) => {
     const volume = volumes.find(({ metadata }) => metadata.name === row.volume);
     const awaited = volume && row.reclaimPolicy !== '' ? importAdviceFor(volume) : undefined;
     // A replicated volume has a better way out than its backup, which replication.ts shows.
     // A released volume has no claim to restore.
     const isExplained =
       row.isNodeGone && volume !== undefined && (isReplicated(volume) || volume.status?.phase === 'Released');
-    const advice = awaited ?? (isExplained ? undefined : messageFor(row));
+    const advice = awaited ?? (isExplained ? undefined : messageFor(row, peersOf));
     if (advice === undefined) return [];
     const message = [advice, (volume && failedRestoreOf(volume)) ?? []].flat().join('. ');
     return {
@@ -43,12 +57,13 @@ export const decisionsOf = (rows: readonly VolumeRow[], volumes: readonly Persis
       isFault: row.status === 'Diverged' || awaited !== undefined,
     };
   });
+}
 
 /** None for a user who may not list volumes and nodes. */
 export async function openDecisions(client: ControlClient): Promise<Decision[]> {
   try {
     const volumes = await listVolumes(client);
-    return volumes.length === 0 ? [] : decisionsOf(await volumeRows(client, volumes), volumes);
+    return volumes.length === 0 ? [] : await decisionsOf(client, await volumeRows(client, volumes), volumes);
   } catch (error) {
     if ((error as { code?: status }).code === status.PERMISSION_DENIED) return [];
     throw error;

@@ -79,5 +79,5 @@ export async function printVolumes(client: ControlClient, flags: OutputFlags, na
   const shown = replicated.length > 0 ? [...headings, 'replication', 'copies'] : headings;
   const table = cells.map((line) => line.slice(0, shown.length));
   process.stdout.write(formatColumns(shown, table));
-  process.stderr.write(printDecisions(decisionsOf(rows, volumes)) + replicationNotes(replicated));
+  process.stderr.write(printDecisions(await decisionsOf(client, rows, volumes)) + replicationNotes(replicated));
 }

@@ -1,5 +1,6 @@
 // `balsactl volume restore --from-node`: gives a node up, and restores its volumes' backups on another.
 import { basename, dirname, join } from 'node:path';
+import { adviceWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
@@ -26,6 +27,7 @@ import { type OutputFlags, serialize } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
 import { ageOf, backupsOf, newestOwn, printDoubt, shortIdOf } from './backups.ts';
 import { follow } from './follow.ts';
+import { readPeers } from './peers.ts';
 import { groupWarningFor, say } from './restore-advice.ts';
 import { writeOperation } from './second-copies.ts';
 import { otherCopyWarning, whyBackupIsNotUsed } from './surviving-copies.ts';
@@ -173,6 +175,11 @@ export async function restoreNode(control: ControlClient, clients: BackupClients
     throw new Error(`no volume of node ${fromNode} is left to restore: nothing was changed`);
   if (restorable.length === 0) throw new Error(`no volume of node ${fromNode} has a backup: nothing was changed`);
   requireFreeSpace(node, restorable);
+  const peersOf = await readPeers(control);
+  for (const { namespace, claim } of restorable) {
+    const application = peersOf({ namespace, claim, node: fromNode });
+    if (application) say(`warning: ${namespace}/${claim}: ${adviceWithPeers(application)}`);
+  }
   if (!flags.yes) {
     const giveUp = fromNode === to ? 'Restore' : `Give up ${fromNode}, with what was written there since, and restore`;
     await confirm(`${giveUp} ${restorable.length} of ${lost.length} volumes on ${to}?`);

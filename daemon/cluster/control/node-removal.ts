@@ -6,12 +6,13 @@ import {
   type RemoveNodeStep,
 } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { adviceWithPeers, applicationWithPeers, lookupAmong } from '../../apimachinery/balsa/operators.ts';
 import { evictionLosses } from '../../apimachinery/balsa/pod-losses.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
-import { nodes } from '../../apimachinery/types/resources.ts';
+import { nodes, pods, statefulsets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { describeVolumes, replicationAtRemovalOf, volumesOn } from '../../local-path/control-api/index.ts';
@@ -70,6 +71,19 @@ async function handLeadOn({ store }: NodeRemoval, member: Member): Promise<void>
 /** Twice, because an agent can renew its certificates until the first revocation is stored. */
 async function revoke(client: ApiClient, name: string): Promise<void> {
   for (let round = 0; round < 2; round++) await retryOnSlowStore(() => revokeCertificatesOf(client, name));
+}
+
+/** By volume: the way out for those whose application may have newer data on other nodes than their backups have. */
+async function adviceOnPeers(
+  client: ApiClient,
+  node: string,
+  volumes: readonly NodeVolume[],
+): Promise<[string, string][]> {
+  const [{ items: allPods }, { items: sets }] = await Promise.all([client.list(pods), client.list(statefulsets)]);
+  return volumes.flatMap(({ volume, namespace, claim }): [string, string][] => {
+    const application = applicationWithPeers({ namespace, claim, node }, allPods, lookupAmong(sets));
+    return application === undefined ? [] : [[volume, `For ${namespace}/${claim}: ${adviceWithPeers(application)}`]];
+  });
 }
 
 function strandingRefusal(
@@ -152,7 +166,10 @@ export async function* removeNode(
 
   const volumes = await retryOnSlowStore(() => volumesOn(client, name));
   const { advice, leftWithOneCopy } = await retryOnSlowStore(() => replicationAtRemovalOf(client, name));
-  if (volumes.length > 0 && refuseWithVolumes) throw strandingRefusal(name, node, volumes, advice);
+  if (volumes.length > 0 && refuseWithVolumes) {
+    const ofPeers = isNodeReady(node) ? [] : await retryOnSlowStore(() => adviceOnPeers(client, name, volumes));
+    throw strandingRefusal(name, node, volumes, new Map([...ofPeers, ...advice]));
+  }
   if (leftWithOneCopy.length > 0)
     yield done(`these claims have one copy until another node has got a second: ${leftWithOneCopy.join(', ')}`);
   if (volumes.length > 0)

@@ -1,0 +1,45 @@
+import { Readable } from 'node:stream';
+import t from 'tap';
+import { node, pod } from '../../daemon/apimachinery/testing/objects.ts';
+import { volumeJobsAnnotation } from '../../daemon/local-path/rules/operation.ts';
+import { localPathObject } from '../../daemon/local-path/rules/volume.ts';
+import { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { restoreNode } from './restore-node.ts';
+
+const ownerReferences = [{ apiVersion: 'example.org/v1', kind: 'Database', name: 'db', uid: 'db', controller: true }];
+const podWithClaim = (name: string, nodeName: string, metadata = {}) =>
+  pod(name, { nodeName, volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }] }, metadata);
+
+t.test("before it asks, a node's restore names the claims whose other instances may have newer data", async (t) => {
+  const lost = ['db-1', 'wiki'];
+  const objects = {
+    nodes: [{ ...node('a'), metadata: { name: 'a', annotations: { [volumeJobsAnnotation]: '2' } } }],
+    pods: [
+      podWithClaim('wiki', 'b'),
+      podWithClaim('db-1', 'b', { ownerReferences }),
+      podWithClaim('db-2', 'a', { ownerReferences }),
+    ],
+    persistentvolumes: lost.map((name) => ({
+      ...localPathObject(
+        { volume: `pvc-${name}`, node: 'b', path: `/v/pvc-${name}_default_${name}` },
+        { claimRef: { namespace: 'default', name } },
+      ),
+      status: { phase: 'Bound' },
+    })),
+  };
+  const control = {
+    get: ({ resource }, done) =>
+      done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items: objects[resource] ?? [] })) }),
+  };
+  const all = lost.map((name) => VolumeBackup.create({ volume: `pvc-${name}`, time: '2030-01-01T00:00:00Z' }));
+  const backups = { list: (_request, done) => done(null, { backups: all, warnings: [] }) };
+  const flags = { fromNode: 'b', to: 'a' };
+  t.intercept(process, 'stdin', { value: Readable.from(['no\n']) });
+
+  const [stdout, stderr] = [process.stdout, process.stderr].map((stream) => t.capture(stream, 'write', () => true));
+  const outcome = await restoreNode(control as never, { backups } as never, flags).catch(({ message }) => message);
+  const said = stderr.args().join('');
+  for (const writes of [stdout, stderr]) writes.restore();
+  t.match(outcome, /nothing was changed/);
+  t.match(said, /^warning: default\/db-1: if database\/db replicates its data[^\n]*\nGive up b/);
+});
