@@ -6,13 +6,13 @@ import type { KubernetesObject } from '../resource.ts';
 import type { Pod } from '../types/core-v1.ts';
 import type { OwnerReference } from '../types/meta-v1.ts';
 
-/** The API versions of Kubernetes' own controllers. */
-const builtInVersions = ['v1', 'apps/v1', 'batch/v1'];
+/** A custom resource's group must have a dot. The groups of Kubernetes' own workloads have none. */
+const customGroup = /\..*\//;
 
 /** Returns the custom resource that controls the object, if one does. */
 export function operatorOf(object: KubernetesObject): OwnerReference | undefined {
   const owner = controllerOf(object);
-  return owner && !builtInVersions.includes(owner.apiVersion) ? owner : undefined;
+  return owner && customGroup.test(owner.apiVersion) ? owner : undefined;
 }
 
 export type StatefulSetLookup = (namespace: string, name: string) => KubernetesObject | null | undefined;
