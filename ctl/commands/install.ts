@@ -81,7 +81,7 @@ function systemctl(...args: string[]): void {
 }
 
 /** Restarts the service and returns when the node is Ready. Shows balsad's last words when it fails. */
-function restart(): void {
+async function restart(): Promise<void> {
   process.stderr.write(
     'starting balsad: this ends when the node is Ready (journalctl -fu balsad shows what it waits for)\n',
   );
@@ -89,7 +89,7 @@ function restart(): void {
   try {
     systemctl('restart', unit);
   } catch (error) {
-    process.stderr.write(lastLogLines(unit, since));
+    process.stderr.write(await lastLogLines(unit, since));
     throw error;
   }
 }
@@ -226,7 +226,7 @@ export function addInstall(program: Command): void {
       systemctl('enable', unit);
       await requireUsableHost(options);
       if (!flags.force) await waitForQuorum(options);
-      restart();
+      await restart();
       // The node has joined, so the token is removed from its options.
       if (flags['token'] !== undefined) writeOptions(options, { [environmentName('token')]: undefined });
       if (isInArchive(ownPath)) removeOldReleases();
