@@ -129,6 +129,36 @@ t.test('custom resources', async (t) => {
     t.equal((await http.get('/openapi/v2')).body.definitions['com.example.v1.WidgetList'].type, 'object');
   });
 
+  await t.test("a new object has its schema's default for the status", async (t) => {
+    // Flux takes an object without `status.observedGeneration` for healthy.
+    const status = { observedGeneration: -1 };
+    const properties = {
+      status: { type: 'object', default: status, properties: { observedGeneration: { type: 'integer' } } },
+    };
+    const version = {
+      name: 'v1',
+      served: true,
+      storage: true,
+      subresources: { status: {} },
+      schema: { openAPIV3Schema: { type: 'object', properties } },
+    };
+    const { spec } = definition('releases', 'Release', [version]);
+    await http.post(crds, { metadata: { name: 'releases.example.org' }, spec: { ...spec, group: 'example.org' } });
+    await until(http, 'releases.example.org', established);
+
+    const releases = '/apis/example.org/v1/namespaces/default/releases';
+    const release = {
+      apiVersion: 'example.org/v1',
+      kind: 'Release',
+      metadata: { name: 'one' },
+      status: { observedGeneration: 7 },
+    };
+    t.same((await http.post(`${releases}?dryRun=All`, release)).body.status, status);
+    t.same((await http.post(releases, release)).body.status, status);
+    t.same((await http.get(`${releases}/one`)).body.status, status);
+    t.same((await http.get(releases)).body.items[0].status, status);
+  });
+
   await t.test('objects are pruned, defaulted and checked', async (t) => {
     const made = await http.post(
       widgets,

@@ -111,6 +111,9 @@ export class Creation {
       if (write.warn !== ignoreWarning)
         for (const warning of row.warnings?.(object, undefined) ?? []) write.warn(warning);
       await this.#parts.admission.validate(admission);
+      // Readers get this object without decoding it, so it needs the schema's default for the status that was dropped.
+      // An object of another version gets it when it is converted.
+      if (row.stored === undefined) row.normalizeStored?.(object);
       const name = metadata.name!;
       const key = cacheKey(namespace, name);
       if (write.dryRun) {
