@@ -198,6 +198,11 @@ const kubeletConfiguration = ({ paths, clusterDns, cgroups, allocatable, setting
   clusterDomain: clusterDns.domain,
   maxPods: Number(allocatable()['pods']),
   podLogsDir: paths.podLogs,
+  // Balsa has none of these managers. Add-ons such as node-feature-discovery read the policies, and apply no default.
+  cpuManagerPolicy: 'none',
+  memoryManagerPolicy: 'None',
+  topologyManagerPolicy: 'none',
+  topologyManagerScope: 'container',
   ...settings.configz,
 });
 

@@ -80,6 +80,16 @@ await t.test('what is reserved is neither allocatable nor within the limits of k
   t.equal(kubepods('pids', 'pids.max'), Math.min(...limits) - 1000);
   const configz = await node.kubectl(['get', '--raw', `/api/v1/nodes/${node.name}/proxy/configz`]);
   t.match(JSON.parse(configz).kubeletconfig, { podPidsLimit: 30, kubeReserved: { cpu: '500m' } });
+  t.match(
+    JSON.parse(configz).kubeletconfig,
+    {
+      cpuManagerPolicy: 'none',
+      memoryManagerPolicy: 'None',
+      topologyManagerPolicy: 'none',
+      topologyManagerScope: 'container',
+    },
+    'no CPU or memory is set aside for a pod, and /configz says so',
+  );
 });
 
 await t.test('a pod cannot have more processes than --pod-max-pids', async (t) => {
