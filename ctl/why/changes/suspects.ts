@@ -94,8 +94,9 @@ export function suspectsFor(
     (change) => change.type !== 'Created' && mattersToPods(change) && periods.some(({ from }) => from < change.time),
   );
   // A program reads most settings when it starts, which may be long after the change.
+  // The growth of a claim reaches the pod that runs.
   const isTried = (change: Change): boolean =>
-    read.includes(change)
+    read.includes(change) && change.place.resource.kind !== 'PersistentVolumeClaim'
       ? workedAfter(Math.max(change.time, created))
       : workedAfter(change.time) || wasReplacedWorking(change);
   return { inEffect, untried: inEffect.filter((change) => !isTried(change)) };
