@@ -95,6 +95,15 @@ t.test('a node resolves no name of a Service', async (t) => {
   t.match(said(mounting, held, { events }), /^MountFailed .*name of a Service.*10.96.0.5 as nfs.server/);
 });
 
+t.test('a failed attachment leads to the CSI driver, because the node has no part in it', async (t) => {
+  const waiting = pod('db', { state: { waiting: { reason: 'ContainerCreating' } } });
+  const after = (reason: string, message: string): string => said(waiting, {}, { events: () => [{ reason, message }] });
+
+  t.match(after('FailedAttachVolume', 'AttachVolume.Attach failed'), /logs of the volume's CSI driver/);
+  t.match(after('FailedAttachVolume', 'Multi-Attach error'), /stop the pod that has the volume/);
+  t.match(after('FailedMount', 'MountVolume.SetUp failed'), /journalctl/);
+});
+
 t.test('the pods of one workload run one build', async (t) => {
   const set = object('ReplicaSet', 'shop', {
     spec: { replicas: 2, selector: { matchLabels: { app: 'shop' } } },

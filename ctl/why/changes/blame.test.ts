@@ -1,7 +1,13 @@
 import t from 'tap';
 import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { configmaps, deployments, persistentvolumeclaims, rolebindings, services } from '../../../daemon/apimachinery/types/resources.ts';
+import {
+  configmaps,
+  deployments,
+  persistentvolumeclaims,
+  rolebindings,
+  services,
+} from '../../../daemon/apimachinery/types/resources.ts';
 import { type Cause, type CauseId, keyOfName, nameOf } from '../explanation.ts';
 import { blame, coincidences, type Evidence } from './blame.ts';
 import { type Change, nameAt, type Timeline } from './recorded-changes.ts';
@@ -99,15 +105,18 @@ t.test('a change is blamed only if it can have that effect', async (t) => {
     t.notOk(await isBlamed(changeOf(configmaps, 'settings', 19.5, 'data.mode'), id), `a setting, for ${id}`);
 });
 
-t.test('a pod that starts later tries a changed setting, but not a claim that had grown under its predecessor', async (t) => {
-  const setting = changeOf(configmaps, 'settings', 12, 'data.mode');
-  const growth = changeOf(persistentvolumeclaims, 'data', 12, 'spec.resources.requests.storage');
-  const lateGrowth = { ...growth, time: 19.5 * minute };
-  const successor = { ...pod, metadata: { ...pod.metadata, creationTimestamp: timestamp(20) } };
+t.test(
+  'a pod that starts later tries a changed setting, but not a claim that had grown under its predecessor',
+  async (t) => {
+    const setting = changeOf(configmaps, 'settings', 12, 'data.mode');
+    const growth = changeOf(persistentvolumeclaims, 'data', 12, 'spec.resources.requests.storage');
+    const lateGrowth = { ...growth, time: 19.5 * minute };
+    const successor = { ...pod, metadata: { ...pod.metadata, creationTimestamp: timestamp(20) } };
 
-  const { untried } = suspectsFor({ changes: [], states }, [setting, growth, lateGrowth], successor, 50 * minute);
-  t.same(untried, [setting, lateGrowth]);
-});
+    const { untried } = suspectsFor({ changes: [], states }, [setting, growth, lateGrowth], successor, 50 * minute);
+    t.same(untried, [setting, lateGrowth]);
+  },
+);
 
 t.test("a custom resource's status may have any shape", async (t) => {
   for (const conditions of [[null], 'text', {}]) {

@@ -30,6 +30,11 @@ export const isBeingSetUp = (pod: Pod): boolean =>
 const multiAttachText = /^Multi-Attach/;
 const multiAttach = 'stop the pod that has the volume on the other node; give a Deployment the strategy Recreate';
 
+/** The driver's own controller attaches a volume, so the node's log has nothing on it. */
+const attachStep = (message: string): Step => ({
+  next: multiAttachText.test(message) ? multiAttach : "read the logs of the volume's CSI driver and of its attacher",
+});
+
 export const setUpFailed: Check<Pod> = (pod, walk) => {
   if (!isBeingSetUp(pod) || isConditionTrue(pod.status?.conditions, 'PodReadyToStartContainers')) return undefined;
   // A later step, such as a pull, shows that the failure is over.
@@ -48,5 +53,5 @@ export const setUpFailed: Check<Pod> = (pod, walk) => {
     };
     return withNfsService(failure, diagnosis.field, pod, walk);
   }
-  return { ...found, ...(multiAttachText.test(event?.message ?? '') ? { next: multiAttach } : nodeLogStep(pod)) };
+  return { ...found, ...(event?.reason === 'FailedAttachVolume' ? attachStep(event.message ?? '') : nodeLogStep(pod)) };
 };
