@@ -1,10 +1,13 @@
 import { createHash } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
+import { extract } from 'tar-stream';
 import { architecture } from '../../node/host-facts.ts';
 import { readArchiveIndex } from '../archive-index.ts';
 import { readArchiveFiles } from '../import-archive.ts';
 import { copyImage } from './copy-image.ts';
+import { verifiedArchive } from './verified-archive.ts';
 
 const digestOf = (content: Buffer): string => `sha256:${createHash('sha256').update(content).digest('hex')}`;
 const json = (value: object): Buffer => Buffer.from(JSON.stringify(value));
@@ -81,3 +84,14 @@ for (const [name, [bad, error]] of Object.entries(badSources))
 t.test('a copy that would use the disk reserve is refused', (t) =>
   t.rejects(copyFrom([sourceOf(config, layer)], layer.length), /too little free space/),
 );
+
+t.test('two copies share no layer path, on which containerd would make one wait for the other', async (t) => {
+  const image = { config, layers: [{ digest: digestOf(layer), diffId: digestOf(layer), size: layer.length }] };
+  async function layerPath(): Promise<string | undefined> {
+    const archive = Readable.from(verifiedArchive('localhost/app:1', image, () => Readable.from([layer])));
+    for await (const { header } of archive.pipe(extract())) return header.name;
+    return undefined;
+  }
+
+  t.not(await layerPath(), await layerPath());
+});

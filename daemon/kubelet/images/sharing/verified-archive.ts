@@ -1,5 +1,5 @@
 // Builds the archive of an image from another node's blobs, and trusts none of them.
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
@@ -63,7 +63,8 @@ export async function readRemoteImage(
 /** Streams the image as `docker save` writes it. The index comes last, so a wrong layer gives no name to anything. */
 export async function* verifiedArchive(name: string, image: RemoteImage, fetchBlob: FetchBlob): AsyncIterable<Buffer> {
   const pack = (await import('tar-stream')).pack();
-  const paths = image.layers.map((_, index) => `${index}/layer.tar`);
+  // containerd locks a file by its path in the archive. Copies that shared a path would wait for each other.
+  const paths = image.layers.map(() => `${randomUUID()}/layer.tar`);
 
   async function fill(): Promise<void> {
     for (const [index, { digest, size, diffId }] of image.layers.entries()) {
