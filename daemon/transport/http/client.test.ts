@@ -2,10 +2,11 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { Agent, createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { requestJson } from '../../api/authentication/https-json.ts';
 import { newCa, servingCertificate } from '../../api/testing/certificates.ts';
-import { type HttpRequest, requestText } from './client.ts';
+import { type HttpRequest, requestText, sendRequest } from './client.ts';
 import { ProxyAgent } from './proxy-agent.ts';
 import { httpFetch } from './s3-fetch.ts';
 
@@ -15,6 +16,7 @@ const used = new WeakSet();
 const handle: RequestListener = ({ url, headers, socket }, response) => {
   if (url === '/stall') response.write('a');
   else if (url?.startsWith('/large')) response.end(Buffer.alloc(9 << 20));
+  else if (url === '/stall-later') response.write(Buffer.alloc(9 << 20));
   else if (url === '/cut') response.write('a', () => socket.destroy());
   else if (url === '/stale' && used.has(socket)) socket.destroy();
   else response.end(JSON.stringify([url, headers.host, headers['proxy-authorization']]));
@@ -98,6 +100,19 @@ t.test('limits hold while waiting for the proxy and for the body', async (t) => 
   }
   await t.rejects(get({}, 5), /too large/);
   await t.rejects(get({ path: '/cut' }), { code: 'ECONNRESET' });
+});
+
+t.test("a caller that is slow to read does not use up the server's idle time", async (t) => {
+  const idleTimeoutMs = 2000;
+  const request = { host: '127.0.0.1', port, path: '/stall-later', agent: new Agent({ ca }), idleTimeoutMs };
+  const response = await sendRequest({ ...request, timeoutMs: 'none' });
+  await sleep(2 * idleTimeoutMs);
+
+  let bytes = 0;
+  await t.rejects(async () => {
+    for await (const chunk of response) bytes += chunk.length;
+  }, /deadline exceeded/);
+  t.equal(bytes, 9 << 20, 'all that the server sent before its silence arrived');
 });
 
 t.test('a connection that is never made leaves no socket at the proxy', async (t) => {

@@ -39,7 +39,7 @@ export interface HttpRequest extends HttpTarget {
   readonly body?: string | Uint8Array | Readable | undefined;
   /** Until the end of the response. 'none' is for a stream that `signal` or `idleTimeoutMs` ends. */
   readonly timeoutMs: number | 'none';
-  /** How long the connection may move no data. */
+  /** How long the connection may move no data. Time in which it waits for the caller to read does not count. */
   readonly idleTimeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
   /** Whether to send it again if a kept connection turns out closed. Default: only a GET. */
@@ -93,6 +93,14 @@ function open(request: HttpRequest, proxy: HttpProxy | undefined, tunnelSignal: 
   });
 }
 
+/** Node pauses the socket while the response's buffer is full. The silence is then the caller's, not the server's. */
+function timeOutWhileReading(sent: ClientRequest, socket: Socket, idleTimeoutMs: number): void {
+  const update = (): void => void socket.setTimeout(socket.isPaused() ? 0 : idleTimeoutMs);
+  update();
+  socket.on('pause', update).on('resume', update);
+  sent.once('close', () => socket.off('pause', update).off('resume', update));
+}
+
 /** Calls `fail` when the request is cancelled or passes one of its timeouts. */
 function enforceLimits(sent: ClientRequest, request: HttpRequest, fail: (error: Error) => void): void {
   const { timeoutMs, idleTimeoutMs, signal, timeoutMessage = 'context deadline exceeded' } = request;
@@ -104,7 +112,7 @@ function enforceLimits(sent: ClientRequest, request: HttpRequest, fail: (error: 
   if (idleTimeoutMs)
     sent.setTimeout(idleTimeoutMs, expire).once('socket', (socket) => {
       clearTimeout(tunnelDeadline);
-      socket.setTimeout(idleTimeoutMs);
+      timeOutWhileReading(sent, socket, idleTimeoutMs);
     });
   signal?.addEventListener('abort', abort);
   sent.once('close', () => {
