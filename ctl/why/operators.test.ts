@@ -99,6 +99,25 @@ t.test('a custom resource leads to its failing pod first, and a change goes to t
   t.match(causesOf(database('False'), { pods: [] }), [{ id: 'Condition', severity: 'fault' }]);
 });
 
+t.test('a starting pod excuses only a custom resource that has not been unready for long', async (t) => {
+  const minutesAgo = (minutes: number) => new Date(Date.now() - minutes * 60_000).toISOString();
+  const created = { ...ofOperator, creationTimestamp: minutesAgo(0) };
+  const starting = { ...instance('db-1', 'primary', {}, created), status: { phase: 'Pending' } };
+  const causesWith = (condition: object, pod: object = starting) => {
+    const metadata = { ...database('False').metadata, creationTimestamp: minutesAgo(600) };
+    const resource = { ...type, metadata, status: { conditions: [condition] } };
+    return causesOf(resource, { nodes: cluster.nodes, pods: [pod] }).map(({ id, severity }) => `${id} ${severity}`);
+  };
+  const unready = (minutes: number) => ({ type: 'Ready', status: 'False', lastTransitionTime: minutesAgo(minutes) });
+  const stalled = { type: 'Stalled', status: 'True', lastTransitionTime: minutesAgo(1) };
+
+  t.strictSame(causesWith(unready(1)), ['Starting waiting', 'Condition waiting']);
+  t.strictSame(causesWith(unready(60)), ['Condition fault'], 'unready for an hour');
+  t.strictSame(causesWith({ type: 'Ready', status: 'False' }), ['Condition fault'], 'an old resource without a time');
+  t.strictSame(causesWith(stalled), ['Condition fault'], 'the operator has given up');
+  t.strictSame(causesWith(unready(1), instance('db-1', 'primary')), ['Condition fault'], 'no pod is starting');
+});
+
 t.test("an operator's Service without pods is not told to change its selector", async (t) => {
   const held = { nodes: cluster.nodes, pods: [instance('db-1', 'primary')], services: [service('standby')] };
   t.strictSame(causesOf(database('True'), held), [], 'an only instance has no standby');

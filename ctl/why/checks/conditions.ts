@@ -4,9 +4,12 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { APIService } from '../../../daemon/apimachinery/types/apiregistration-v1.ts';
 import { commandText } from '../../../daemon/health/problem.ts';
 import { mayBeStarting } from '../../../daemon/health/rules/api-services.ts';
+import { startingMs } from '../../../daemon/health/rules/progress.ts';
 import { stepForReason } from '../advice.ts';
 import type { Finding } from '../explanation.ts';
+import type { Facts } from '../facts.ts';
 import type { Check } from '../walk.ts';
+import { since } from '../words.ts';
 
 export type Condition = AnyCondition & { readonly observedGeneration?: number };
 
@@ -52,6 +55,22 @@ export const checkApiService: Check<APIService> = (service, { facts }) =>
     }),
   }));
 
+const conditionsOf = (object: KubernetesObject): Condition[] | undefined =>
+  (object as { status?: { conditions?: Condition[] } }).status?.conditions;
+
 /** The fallback for kinds without checks of their own. */
-export const checkConditions = (object: KubernetesObject): Finding[] =>
-  failing(object, (object as { status?: { conditions?: Condition[] } }).status?.conditions);
+export const checkConditions = (object: KubernetesObject): Finding[] => failing(object, conditionsOf(object));
+
+/** The conditions that are False until an object's pods are ready. */
+const readiness = /^(Ready|Available|Healthy)$/;
+
+/**
+ * For an object whose pods are on their way: it may be unready for as long as a pod may take to start. After that the
+ * pods are no excuse, because an operator may create new ones for ever.
+ */
+export const checkConditionsOfStarting = (object: KubernetesObject, facts: Facts): Finding[] =>
+  entriesOf(conditionsOf(object)).flatMap((condition) => {
+    const ageMs = since(condition.lastTransitionTime ?? object.metadata?.creationTimestamp, facts);
+    const isExpected = readiness.test(condition.type) && ageMs < startingMs;
+    return failing(object, [condition]).map((found) => (isExpected ? { ...found, severity: 'waiting' } : found));
+  });

@@ -5,12 +5,12 @@ import type { Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type Cause, isFault, isTrouble, warning } from '../explanation.ts';
+import { type Cause, isFault, isNote, isTrouble, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { type Check, findingsOf, type Walk } from '../walk.ts';
 import { count } from '../words.ts';
 import { scales } from './autoscaler.ts';
-import { checkConditions } from './conditions.ts';
+import { checkConditions, checkConditionsOfStarting } from './conditions.ts';
 import { httproutes } from './gateway.ts';
 import { usesOf } from './ingress.ts';
 import { contents } from './namespace.ts';
@@ -95,12 +95,15 @@ const checkOwned: Check<KubernetesObject> = (owner, { facts, follow }) =>
         .filter((cause) => cause.id !== 'NoEndpoints' || isFault(cause))
     : undefined;
 
-/** A custom resource's conditions usually follow from the faults of what it owns, so those faults come first. */
+/**
+ * A custom resource's conditions usually follow from what it owns, so those causes come first. While nothing has failed
+ * there and something is still on its way, the resource may be unready for a while.
+ */
 export const checkOwner: Check<KubernetesObject> = (owner, walk) => {
   const ofOwned = findingsOf(checkOwned(owner, walk));
-  const conditions = checkConditions(owner);
-  if (!ofOwned.some(isFault)) return [...conditions, ...ofOwned];
-  return [...ofOwned, ...conditions.map((found) => (isFault(found) ? { ...found, ...warning } : found))];
+  if (ofOwned.every(isNote)) return [...checkConditions(owner), ...ofOwned];
+  if (!ofOwned.some(isFault)) return [...ofOwned, ...checkConditionsOfStarting(owner, walk.facts)];
+  return [...ofOwned, ...checkConditions(owner).map((found) => (isFault(found) ? { ...found, ...warning } : found))];
 };
 
 /** Counts the pods that a custom resource owns itself. */
