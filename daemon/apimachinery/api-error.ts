@@ -84,6 +84,11 @@ export function isTooLate(error: unknown): error is ApiError {
   return isApiError(error, 'Invalid') && error.causes.some(({ field }) => field === 'metadata.uid');
 }
 
+/** Whether an admission webhook denied a write, or could not be asked. Only the message tells. */
+export function isRefusedByWebhook(error: unknown): error is ApiError {
+  return isApiError(error) && /^(Internal error occurred: failed calling|admission) webhook "/.test(error.message);
+}
+
 /** The result of a request; undefined when its object does not exist. */
 export async function unlessNotFound<T>(request: Promise<T>): Promise<T | undefined> {
   try {

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, isRefusedByWebhook } from '../../apimachinery/api-error.ts';
 import {
   type ComponentReport,
   componentsAnnotation,
@@ -84,6 +84,7 @@ export class NodeRegistration {
   readonly #stopping = new AbortController();
   /** False while the Node may be another machine's. */
   #isOurs = false;
+  #areOptionsApplied = false;
   readonly #reports = new Mutex();
   readonly #components = new ComponentReporter();
 
@@ -96,14 +97,23 @@ export class NodeRegistration {
     return this.#node;
   }
 
-  /** Resolves once the Node exists and its first status is written. */
+  /**
+   * Resolves once the Node exists and its first status is written.
+   *
+   * A write to an existing Node that a webhook refuses is left to the periodic report. The webhook's
+   * server may be a pod of this node, which cannot run before the kubelet has started.
+   */
   async start(signal?: AbortSignal): Promise<void> {
+    const postpone = (err: unknown): void => {
+      if (!isRefusedByWebhook(err)) throw err;
+      this.#options.logger.warn({ err }, 'a webhook refuses a change of the Node; starting the pods meanwhile');
+    };
     const attempt = async (): Promise<void> => {
       await this.#register(signal);
-      await this.#applyCloudOptions();
+      await this.#applyOptions().catch(postpone);
       this.#isOurs = true;
       this.#options.events.node('Normal', 'Starting', 'Starting kubelet.');
-      await this.#report();
+      await this.#report().catch(postpone);
       this.#tellStart();
       this.#warnOfMissingTaints();
     };
@@ -154,6 +164,7 @@ export class NodeRegistration {
     if (!this.#isOurs) return Promise.resolve();
     return this.#reports.run(() =>
       this.#report()
+        .then(() => (this.#areOptionsApplied ? undefined : this.#applyOptions()))
         .catch((err: unknown) => {
           if (err instanceof DuplicateMachineError) {
             this.#isOurs = false;
@@ -165,9 +176,10 @@ export class NodeRegistration {
     );
   }
 
-  #standardLabels(): Record<string, string> {
+  #wantedLabels(): Record<string, string | null> {
     const arch = architecture();
     return {
+      ...this.#options.labels,
       'beta.kubernetes.io/arch': arch,
       'beta.kubernetes.io/os': 'linux',
       'kubernetes.io/arch': arch,
@@ -176,33 +188,22 @@ export class NodeRegistration {
     };
   }
 
-  async #register(signal?: AbortSignal): Promise<void> {
-    const { client, nodeName, labels, taints, cloud, podRanges, duplicates, logger, localPathRoot } = this.#options;
-    const wanted = { ...labels, ...this.#standardLabels() };
-    const ofVolumes = {
-      [localPathRootAnnotation]: localPathRoot,
+  #volumeAnnotations(): Record<string, string> {
+    return {
+      [localPathRootAnnotation]: this.#options.localPathRoot,
       [identitiesAnnotation]: 'true',
       [volumeJobsAnnotation]: String(volumeJobsVersion),
     };
+  }
+
+  /** Reads the Node, or creates it. */
+  async #register(signal?: AbortSignal): Promise<void> {
+    const { client, nodeName, taints, cloud, podRanges, duplicates, logger } = this.#options;
+    this.#areOptionsApplied = false;
     try {
       const node = await client.get(nodes, { name: nodeName });
       if (!this.#isOurs) await duplicates?.waitUntilFree(node, signal);
-      const missing = Object.entries(wanted).filter(([key, value]) => (node.metadata?.labels?.[key] ?? null) !== value);
-      this.#node =
-        missing.length === 0 &&
-        Object.entries(ofVolumes).every(([key, value]) => node.metadata.annotations?.[key] === value)
-          ? node
-          : await client.patch(
-              nodes,
-              { name: nodeName },
-              {
-                metadata: {
-                  labels: Object.fromEntries(missing),
-                  annotations: ofVolumes,
-                },
-              },
-              { type: 'merge' },
-            );
+      this.#node = node;
       return;
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
@@ -214,11 +215,11 @@ export class NodeRegistration {
       metadata: {
         name: nodeName,
         labels: Object.fromEntries(
-          Object.entries(wanted).filter((label): label is [string, string] => label[1] !== null),
+          Object.entries(this.#wantedLabels()).filter((label): label is [string, string] => label[1] !== null),
         ),
         annotations: {
           'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
-          ...ofVolumes,
+          ...this.#volumeAnnotations(),
           ...this.#options.annotations,
           ...cloudAnnotations(cloud),
           ...(previous === '' ? {} : { [previousPodCidrsAnnotation]: previous }),
@@ -235,6 +236,24 @@ export class NodeRegistration {
       if (!isApiError(error, 'AlreadyExists')) throw error;
       this.#node = await client.get(nodes, { name: nodeName });
     }
+  }
+
+  async #applyOptions(): Promise<void> {
+    const { client, nodeName: name } = this.#options;
+    const present = this.#node?.metadata;
+    const annotations = this.#volumeAnnotations();
+    const labels = Object.entries(this.#wantedLabels()).filter(
+      ([key, value]) => (present?.labels?.[key] ?? null) !== value,
+    );
+    if (
+      labels.length > 0 ||
+      Object.entries(annotations).some(([key, value]) => present?.annotations?.[key] !== value)
+    ) {
+      const metadata = { labels: Object.fromEntries(labels), annotations };
+      this.#node = await client.patch(nodes, { name }, { metadata }, { type: 'merge' });
+    }
+    await this.#applyCloudOptions();
+    this.#areOptionsApplied = true;
   }
 
   async #applyCloudOptions(): Promise<void> {
