@@ -1,12 +1,26 @@
+import { mkdirSync } from 'node:fs';
 import { readdir, realpath, rm, rmdir, stat, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { createIn, namesIn, removeTree } from '../host/files.ts';
 import { ifMissing } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import { type KubeletPaths, podsDirectory } from './paths.ts';
 
 /** Log collectors follow `/var/log/containers/*.log`: beside the directory of pods' logs, wherever that is. */
 const linksDirectory = (paths: KubeletPaths): string => join(dirname(paths.podLogs), 'containers');
+
+/**
+ * A collector that mounts these directories may be a node's first pod. It cannot start until they exist, if its
+ * hostPath has the type Directory.
+ */
+export function makeLogDirectories(paths: KubeletPaths, logger: Logger): void {
+  try {
+    for (const directory of [paths.podLogs, linksDirectory(paths)]) mkdirSync(directory, { recursive: true });
+  } catch (err) {
+    logger.warn({ err }, "cannot create the directories of pods' logs");
+  }
+}
 
 const suffix = '.log';
 const maxNameLength = 255 - suffix.length;

@@ -5,6 +5,7 @@ import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import type { Informer, SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { systemClock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { LocalPathGuard, LocalPathUsage, PodFreezes, ReplicationOnDemand } from '../../local-path/node/index.ts';
 import { BackOff } from '../back-off.ts';
 import type { ConfigSource } from '../container/environment.ts';
@@ -30,6 +31,7 @@ import { readMachine } from '../node/host-facts.ts';
 import { NodeHealth } from '../node/node-health.ts';
 import { PodRanges } from '../node/pod-ranges.ts';
 import type { KubeletPaths } from '../paths.ts';
+import { makeLogDirectories } from '../pod-logs.ts';
 import { EndpointRemoval } from '../pods/endpoint-removal.ts';
 import { PodWorkers } from '../pods/pod-workers.ts';
 import { createRemovalQueue } from '../pods/removal-queue.ts';
@@ -225,6 +227,12 @@ function createEndpointRemoval(
   return new EndpointRemoval({ informers, services, runtime, signal, logger });
 }
 
+function makeDirectories(paths: KubeletPaths, logger: Logger): void {
+  // The directory must exist early, because its file system is measured before the first pod.
+  mkdirSync(paths.root, { recursive: true });
+  makeLogDirectories(paths, logger);
+}
+
 export function createPodParts(
   needs: KubeletNeeds<'runtime' | 'events'>,
   component: KubeletComponentContext,
@@ -236,8 +244,7 @@ export function createPodParts(
   const podObjects = options.podObjects?.(client) ?? client;
   const [node, podSources] = [later('node'), later('pod-sources')];
   const paths = pathsOf(options);
-  // The directory must exist early, because its file system is measured before the first pod.
-  mkdirSync(paths.root, { recursive: true });
+  makeDirectories(paths, logger);
   const tokens = new TokenManager(podObjects);
   const onChange = (reference: string): void => {
     workers.renewUsersOf(reference);
