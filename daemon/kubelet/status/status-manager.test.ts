@@ -75,3 +75,26 @@ t.test('a watch that is behind our own write causes no other', async (t) => {
   t.equal(await writesAfterObserving('9'), 1);
   t.ok((await writesAfterObserving('11')) > 1, "another's later change does");
 });
+
+t.test('a running pod that another client marks as Failed gets its phase back', async (t) => {
+  const server = await startTestingServer();
+  t.teardown(() => server.stop());
+  const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+  await admin.create(serviceaccounts, { metadata: { namespace: 'default', name: 'default' } });
+  const web = await admin.create(pods, pod('web'));
+  const manager = new StatusManager(admin, recordingLogger().logger);
+  manager.set(web, { ...web.status, phase: 'Running' });
+  await manager.flush(web.metadata.uid);
+
+  const patch = { status: { phase: 'Failed', reason: 'Evicted' } };
+  const failed = await admin.patch(pods, web.metadata, patch, { type: 'merge', subresource: 'status' });
+  mock.timers.enable({ apis: ['setTimeout'] });
+  manager.observe(failed);
+  mock.timers.runAll();
+  mock.timers.reset();
+  await new Promise(setImmediate);
+  await manager.flush(web.metadata.uid);
+
+  const { phase, reason } = (await admin.get(pods, web.metadata)).status;
+  t.strictSame({ phase, reason }, { phase: 'Running', reason: undefined });
+});

@@ -143,7 +143,9 @@ export class StatusManager {
       : this.#entries.get(uidOf(pod));
     if (entry === undefined) return;
     clearTimeout(entry.reconcile);
-    if (isPodTerminal(pod)) return;
+    // A pod that only another client calls ended still runs, and gets its phase back unless it is being deleted.
+    const isEnding = pod.metadata.deletionTimestamp !== undefined || isPodTerminal({ ...pod, status: entry.status });
+    if (isPodTerminal(pod) && isEnding) return;
     const { stored } = entry;
     const reconcile = (): void => {
       // A write that fails is repeated anyway.
