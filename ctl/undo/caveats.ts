@@ -5,6 +5,7 @@ import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
+import { gitOpsWarning } from '../objects/gitops.ts';
 import { type ApiObject, crdKind, groupKind } from './api.ts';
 import { isTokenSecret, valueAt } from './cluster-fields.ts';
 import { controllerOf, ownerName } from './owners.ts';
@@ -85,6 +86,7 @@ export function caveatsAlone(wanted: ApiObject, present: ApiObject | undefined):
   const controller = controllerOf(wanted);
   const caveats: Caveat[] = [
     release && `the Helm release ${release} is not rolled back, and its next upgrade sets the chart's values again`,
+    gitOpsWarning(present ?? wanted),
     controller && `${ownerName(controller)} controls it, and may change it again`,
     !present &&
       kind === 'StatefulSet.apps' &&

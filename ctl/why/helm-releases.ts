@@ -6,7 +6,6 @@ import { readManifests } from '../../daemon/apimachinery/manifests.ts';
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import type { ConfigMap } from '../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../../daemon/apimachinery/types/resources.ts';
-import type { Finding } from './explanation.ts';
 import type { Facts, ReadOptions } from './facts.ts';
 
 const maxRecordBytes = 64 << 20;
@@ -100,14 +99,4 @@ export function manifestInRelease(
     ({ kind, metadata }) => kind === object.kind && metadata?.name === object.metadata?.name,
   );
   return release && manifest && { release: release.metadata.name, manifest };
-}
-
-/** The next upgrade would take back a correction that is made only to the object. */
-export function withReleaseNote<T extends Finding>(finding: T, { metadata }: KubernetesObject): T {
-  const release = metadata?.annotations?.[releaseNameAnnotation];
-  const line = typeof finding.command === 'object' ? finding.command.line : (finding.command ?? '');
-  if (release === undefined || !/^(balsactl edit|kubectl patch) /.test(line) || !line.includes(`/${metadata?.name} `))
-    return finding;
-  const note = `Helm release ${release} manages it, so correct the chart's values too`;
-  return finding.evidence?.includes(note) ? finding : { ...finding, evidence: [...(finding.evidence ?? []), note] };
 }

@@ -22,9 +22,9 @@ import {
 } from './explanation.ts';
 import type { Facts } from './facts.ts';
 import { HeldFacts, type HeldObjects, type PortCheck } from './held-facts.ts';
-import { withReleaseNote } from './helm-releases.ts';
 import { checkObject, stateOf } from './kinds.ts';
 import { LiveFacts } from './live-facts.ts';
+import { withManagerNote } from './manager-note.ts';
 import { withOneWriter } from './one-writer.ts';
 import { objectsNamed, startObject } from './start-object.ts';
 import { type Suspicion, walkFrom } from './walk.ts';
@@ -99,7 +99,7 @@ export async function why(
   const { result: places } = await facts.settle(() => placesOf(visited, asked, result.causes, facts));
   const pods = visited.filter(({ kind }) => kind === 'Pod') as Pod[];
   const inquiry = { client, start, places, pods, suppose, now: facts.now };
-  const noted = result.causes.map((cause) => visited.reduce(withReleaseNote, cause));
+  const noted = result.causes.map((cause) => visited.reduce(withManagerNote, cause));
   const past = await withChanges(noted, { ...inquiry, subjectOf: (cause) => subjectOf(cause, visited, facts) });
   const { result: safe } = await facts.settle(() => past.causes.map((cause) => withOneWriter(cause, facts)));
   const { result: level } = await facts.settle(() => levelOf(start, result.causes, facts));

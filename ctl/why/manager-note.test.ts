@@ -1,0 +1,23 @@
+import t from 'tap';
+import type { Finding } from './explanation.ts';
+import { withManagerNote } from './manager-note.ts';
+
+const labels = { 'kustomize.toolkit.fluxcd.io/name': 'apps', 'kustomize.toolkit.fluxcd.io/namespace': 'flux-system' };
+const edit = 'balsactl edit deployment/web -n shop';
+
+function notesFor(command: string, metadata: object) {
+  const deployment = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web', ...metadata } };
+  return withManagerNote({ command } as Finding, deployment).evidence;
+}
+
+t.test('advice to change an object names who would take the change back', async (t) => {
+  t.match(notesFor(edit, { labels }), [/^Flux's Kustomization flux-system\/apps .* in Git/]);
+  t.match(notesFor('balsactl scale deployment/web --replicas 1 -n shop', { labels }), [/in Git/]);
+  t.match(notesFor(edit, { annotations: { 'meta.helm.sh/release-name': 'shop' } }), [/^Helm release shop manages it/]);
+});
+
+t.test('other advice gets no such note', async (t) => {
+  t.equal(notesFor(edit, {}), undefined);
+  t.equal(notesFor('balsactl logs deployment/web -n shop', { labels }), undefined);
+  t.equal(notesFor('balsactl edit deployment/db -n shop', { labels }), undefined);
+});

@@ -1,0 +1,21 @@
+import { releaseNameAnnotation } from '../../daemon/apimachinery/balsa/helm-chart.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { gitOpsWarning } from '../objects/gitops.ts';
+import type { Finding } from './explanation.ts';
+
+function managerNote(object: KubernetesObject): string | undefined {
+  const release = object.metadata?.annotations?.[releaseNameAnnotation];
+  if (release === undefined) return gitOpsWarning(object);
+  return `Helm release ${release} manages it, so correct the chart's values too`;
+}
+
+/** The next Helm upgrade or GitOps sync would take back a correction that is made only to the object. */
+export function withManagerNote<T extends Finding>(finding: T, object: KubernetesObject): T {
+  const note = managerNote(object);
+  const line = typeof finding.command === 'object' ? finding.command.line : (finding.command ?? '');
+  const changesObject =
+    /^(balsactl (edit|scale|rollout undo)|kubectl patch) /.test(line) && line.includes(`/${object.metadata?.name} `);
+  if (note === undefined || !changesObject || finding.evidence?.includes(note)) return finding;
+
+  return { ...finding, evidence: [...(finding.evidence ?? []), note] };
+}
