@@ -56,7 +56,7 @@ export function topOwner(object: KubernetesObject, facts: Facts): KubernetesObje
   return top;
 }
 
-/** Such as `cluster.example.org/db`. Several operators have a kind named Cluster. */
+/** Such as `cluster.example.com/db`. Several operators have a kind named Cluster. */
 export const operatorName = ({ apiVersion, kind, name }: OwnerReference): string =>
   `${kind.toLowerCase()}.${apiVersion.split('/')[0]}/${name}`;
 
