@@ -94,9 +94,18 @@ t.test('a dead node is one message, until a workload outlasts its return', async
   const [web, db] = [workload('shop', 'web'), workload('shop', 'db')];
   const sent = [...(await lasts(1, [lostNode, web])), ...(await lasts(60, [lostNode, web, db]))];
   t.strictSame(sent, ['+node/a']);
-  t.match(state.text, 'Down with it: deployment/web in shop, deployment/db in shop\n');
+  t.match(state.text, 'Affected: deployment/web in shop, deployment/db in shop\n');
   t.strictSame(await lasts(3, [lostNode, web, db, workload('blog', 'web')]), ['+blog/web'], 'a later one is its own');
   t.strictSame(await lasts(3, [db, workload('blog', 'web')]), ['+shop/db -node/a']);
+});
+
+t.test("a lost node's message does not call a volume down that only lacks a copy", async (t) => {
+  const { lasts, state } = cluster();
+  const object = { kind: 'PersistentVolumeClaim', name: 'db', namespace: 'shop' };
+  const degraded = problem('volume/pv', { kind: 'VolumeDegraded', object, namespace: 'shop', mayFollowLostNode: true });
+
+  t.strictSame(await lasts(3, [lostNode, degraded]), ['+node/a']);
+  t.match(state.text, '\nAffected: persistentvolumeclaim/db in shop\n');
 });
 
 t.test("what a node's message stands for has until the node's all-clear to end", async (t) => {
@@ -161,7 +170,7 @@ t.test("an application that a lost node's message has not named gets its own", a
   }));
   const node = { ...lostNode, staysDown: [...many, workload('shop', 'db').object] };
   t.strictSame(await lasts(3, [node]), ['+node/a']);
-  t.match(state.text, /Down with it: .*deployment\/db in shop, .* \d+ more\n/);
+  t.match(state.text, /Affected: .*deployment\/db in shop, .* \d+ more\n/);
   t.strictSame(await lasts(3, [node, workload('shop', 'db'), workload('shop', 'web')]), ['+shop/web']);
 });
 

@@ -40,7 +40,8 @@ export function detailsOf(problem: OpenProblem, escaped?: Escape): string[] {
   const { cause, staysDown = [], isFlapping } = problem;
   return [
     ...(cause ? [lineOf(cause, 450, escaped)] : []),
-    ...(staysDown.length > 0 ? [`Down with it: ${lineOf(staysDown.join(', '), 320, escaped)}`] : []),
+    // The list also has claims that still work, such as a replicated volume whose standby was on the node.
+    ...(staysDown.length > 0 ? [`Affected: ${lineOf(staysDown.join(', '), 320, escaped)}`] : []),
     ...(isFlapping ? ['It keeps coming back. The all-clear follows after 30 quiet minutes.'] : []),
     `Next: ${nextOf(problem, escaped)}`,
   ];
