@@ -45,6 +45,17 @@ t.test('options', async (t) => {
   t.throws(() => parseLogOptions(new URLSearchParams('sinceSeconds=x')), /sinceSeconds/);
 });
 
+t.test('timestamps are in UTC and have one width, so that lines sort by time', async (t) => {
+  const written = ['00:00:01Z', '00:00:01.5Z', '02:00:01.52+02:00'];
+  const path = file(written.map((time) => `2026-01-01T${time} stdout F text\n`).join(''));
+
+  t.strictSame((await read(path, 'timestamps=true')).trimEnd().split('\n'), [
+    '2026-01-01T00:00:01.000000000Z text',
+    '2026-01-01T00:00:01.500000000Z text',
+    '2026-01-01T00:00:01.520000000Z text',
+  ]);
+});
+
 t.test('pieces of a line are joined; streams are told apart', async (t) => {
   const path = file(line('one ', 1, 'P') + line('err', 1, 'F', 'stderr') + line('whole', 1));
   t.equal(await read(path, 'stream=Stdout'), 'one whole\n');

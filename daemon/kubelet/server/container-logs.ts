@@ -50,12 +50,11 @@ export function parseLogOptions(query: URLSearchParams, now: number = Date.now()
   };
 }
 
-/** The runtime writes local time; what is shown is UTC with all digits that were written. */
+/** The runtime writes local time, and drops trailing zeros. What is shown is UTC with nine digits, so it sorts as text. */
 function inUtc(timestamp: string): string {
-  if (timestamp.endsWith('Z')) return timestamp;
   const [, fraction = ''] = /\.(\d+)/.exec(timestamp) ?? [];
-  const seconds = new Date(timestamp).toISOString().slice(0, 19);
-  return fraction === '' ? `${seconds}Z` : `${seconds}.${fraction}Z`;
+  const utc = timestamp.endsWith('Z') ? timestamp : new Date(timestamp).toISOString();
+  return `${utc.slice(0, 19)}.${fraction.padEnd(9, '0')}Z`;
 }
 
 function render({ timestamp, text, partial }: LogLine, options: LogOptions, continues: boolean): Buffer {
