@@ -135,6 +135,17 @@ t.test('--no-retry refuses the archive from which a node has returned, and no ot
   t.equal(mended.events.at(-1), 'a kept');
 });
 
+t.test('after a return, the hint names a command that is not refused', async (t) => {
+  const cluster = new Cluster();
+  cluster.mayRetry = false;
+  const s2 = cluster.nodes['s2']!;
+  cluster.afterStep = () => {
+    s2.problems = s2.sha256 === 'new' ? ['proxy is failed'] : [];
+  };
+
+  await t.rejects(cluster.upgrade(), /s2 has returned.*run the command again without --no-retry to resume/s);
+});
+
 t.test('a node that stays away ends the wait', async (t) => {
   const cluster = new Cluster();
   cluster.afterStep = ({ action }) => {

@@ -105,7 +105,8 @@ export async function upgradeCluster(upgrade: RollingUpgrade): Promise<void> {
       await startTrial(upgrade, node.name, archive);
       await followTrial(upgrade, node.name, archive);
     } catch (error) {
-      const advice = `the upgrade has stopped after ${index} of ${upgrades.length} nodes; run the command again to resume`;
+      const again = upgrade.mayRetry ? 'again' : 'again without --no-retry';
+      const advice = `the upgrade has stopped after ${index} of ${upgrades.length} nodes; run the command ${again} to resume`;
       throw new Error(`${errorMessage(error)}\nhint: ${advice}`);
     }
   }
