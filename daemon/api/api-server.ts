@@ -32,6 +32,7 @@ import { InProcessClient } from './in-process-client.ts';
 import type { Fence } from './registry/fence.ts';
 import { type ApiEnv, type ApiParts, apiComponents } from './server/components.ts';
 import type { HistoryOptions } from './server/history.ts';
+import { Phase } from './server/phase.ts';
 
 export interface OwnRoute {
   readonly path: string;
@@ -158,7 +159,7 @@ export interface ApiServer {
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { logger } = options;
   const startedAt = performance.now();
-  const phase = { isBootstrapped: false, isStopping: false };
+  const phase = new Phase();
   const parts = new ComponentManager<ApiParts, ApiEnv>(apiComponents, {
     env: { options, phase },
     logger,

@@ -229,9 +229,9 @@ export class Aggregator {
       this.#openApi.setForeign(name, undefined);
       agent.destroy();
     }
-    await removeSeries(outages, ({ name }) => !services.some(({ metadata }) => metadata.name === name));
     await Promise.all(services.map((service) => this.#checkOne(service)));
     this.#discovery.setForeign([...this.#documents.values()]);
+    await removeSeries(outages, ({ name }) => !services.some(({ metadata }) => metadata.name === name));
     // An APIService that no longer has a Service must lose the condition about that Service.
     for (const local of all.filter(
       ({ spec, status }) => spec?.service === undefined && status?.conditions !== undefined,

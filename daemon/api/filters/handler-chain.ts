@@ -29,6 +29,7 @@ import { isConnection, isLongRunning, parseRequest, type RequestInfo, selectedRe
 import { type IsServed, inflightRequests, observeRequest, observeTermination, sourceOf } from './request-metrics.ts';
 
 const readOnlyVerbs: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head']);
+const apiPath = /^\/(apis?|openapi)(\/|$)/;
 
 function timedOut(): ApiError {
   return timeout('request did not complete within the allotted timeout', 0) as ApiError;
@@ -64,6 +65,8 @@ export interface HandlerChainOptions {
   readonly aggregated?: PathHandler;
   readonly audit?: AuditLog;
   readonly fairness: PriorityAndFairness;
+  /** Returns what to wait for while the server bootstraps. */
+  readonly bootstrap: () => Promise<void> | undefined;
   readonly isServed: IsServed;
   readonly seatsOf: (info: RequestInfo) => number;
   /** The timeout of a request whose response has not started. */
@@ -144,6 +147,16 @@ export class HandlerChain {
     const audited = known(caller);
     if (caller === undefined) throw unauthorized();
     if (caller !== anonymous) markAuthenticated(exchange.socket);
+
+    // The port opens before the server knows its custom resources and aggregated APIs, and before
+    // it calls admission webhooks. An answer at that time could be a false NotFound, which
+    // controllers act on, or could admit a write that a policy forbids. Health checks do not wait.
+    const bootstrap = this.#options.bootstrap();
+    if (bootstrap !== undefined && apiPath.test(info.path)) {
+      await bootstrap;
+      if (exchange.status !== 0 || exchange.isClosed) return;
+    }
+
     const { identity, constraint }: Impersonated =
       exchange.caller === undefined &&
       exchange.headers['impersonate-user'] === undefined &&

@@ -21,6 +21,7 @@ import { type Auth, createAuth } from './auth.ts';
 import { sweepDeletedSeries } from './deleted-series.ts';
 import { type History, startHistory } from './history.ts';
 import { type Listener, openAudit, openTunnels, startFairness, startListener } from './listener.ts';
+import type { Phase } from './phase.ts';
 import { bypassProxyForNodes } from './proxy-bypass.ts';
 import { createExtensions, createResources, type Extensions, type Resources } from './resources.ts';
 import { type Encryption, startRegistry, wrapStore } from './storage.ts';
@@ -28,8 +29,7 @@ import { writeSystemObjects } from './system-objects.ts';
 
 export interface ApiEnv {
   readonly options: ApiServerOptions;
-  /** The state that `/readyz` reports. */
-  readonly phase: { isBootstrapped: boolean; isStopping: boolean };
+  readonly phase: Phase;
 }
 
 /** The values that the API server's components provide to the components that need them. */
@@ -132,8 +132,7 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
   }),
   webhooks: row({
     needs: ['admission'],
-    start({ admission }, { phase }) {
-      phase.isBootstrapped = true;
+    start({ admission }) {
       admission.webhooks.enabled = true;
     },
   }),
@@ -150,6 +149,8 @@ export const apiComponents: ComponentTable<ApiParts, ApiEnv> = {
       customApiServices.start();
     },
   }),
+  // Clients' requests wait for this row, so no row above it may depend on a client.
+  bootstrapped: row({ start: (_, { phase }) => phase.endBootstrap() }),
   'flow-schemas': row({
     needs: ['registry'],
     onUncaught: 'restart',

@@ -56,7 +56,7 @@ export function startFairness({ registry }: ApiNeeds<'registry'>, { options }: A
 const healthOf = (registry: Registry, { options, phase }: ApiContext): HealthChecks =>
   serverHealth({
     isLoaded: () => registry.hub.ready,
-    isBootstrapped: () => phase.isBootstrapped,
+    isBootstrapped: () => phase.bootstrap === undefined,
     isStopping: () => phase.isStopping,
     unreadable: () => describeUnreadable(registry.hub.unreadable()),
     storeProblem: options.storeProblem,
@@ -146,6 +146,7 @@ export async function startListener(
       hasProfiling: !options.isCis,
     }),
     fairness,
+    bootstrap: () => phase.bootstrap,
     isServed: (resource) => api.serves(resource),
     seatsOf: (info) => seatsOf(info, registry),
     requestTimeoutMs: requestTimeoutOf(options),
