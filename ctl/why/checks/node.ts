@@ -9,7 +9,8 @@ import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/pol
 import { poddisruptionbudgets, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems, readinessWord } from '../../../daemon/health/rules/node-conditions.ts';
 import { flappingOf } from '../../../daemon/health/rules/node-warnings.ts';
-import { isMissed, isOffOnPurpose, isOutOfService } from '../../../daemon/health/rules/workloads.ts';
+import { isOutOfService } from '../../../daemon/health/rules/pod-trouble.ts';
+import { isMissed, isOffOnPurpose } from '../../../daemon/health/rules/workloads.ts';
 import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';

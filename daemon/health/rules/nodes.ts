@@ -10,7 +10,8 @@ import { inTurns } from '../../lib/group-by.ts';
 import { askWhy, lostNodeKind, oneWord, type Problem, runStatus, subjectText, timeOf } from '../problem.ts';
 import type { ObjectRule, ServerFacts, ServerRule } from '../rule.ts';
 import { isOwnCondition } from './node-conditions.ts';
-import { isOffOnPurpose, isOutOfService, placesOfApplications, workloadSources } from './workloads.ts';
+import { isOutOfService } from './pod-trouble.ts';
+import { isOffOnPurpose, placesOfApplications, workloadSources } from './workloads.ts';
 
 const maxStayingDown = 20;
 

@@ -1,4 +1,5 @@
 // Decides whether one pod is in trouble, and says why in Balsa's own words.
+import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import {
   findCondition,
@@ -13,7 +14,7 @@ import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import { statusesOf } from '../../apimachinery/pod-containers.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, storageclasses } from '../../apimachinery/types/resources.ts';
 import { isName, oneWord, timeOf } from '../problem.ts';
 import type { ObjectFacts } from '../rule.ts';
@@ -111,6 +112,10 @@ export function podTrouble(pod: Pod, now: number, preparingMs = startingMs): Tro
   };
 }
 
+/** A node that was declared unreachable stays Ready until its grace period is over. */
+export const isOutOfService = (node: Node | undefined): boolean =>
+  node !== undefined && (isSilent(node) || !isNodeReady(node));
+
 /** A claim that waits for its first consumer is unbound because its pod has no node, and not the other way round. */
 function claimFault(namespace: string | undefined, name: string, facts: ObjectFacts): string | undefined {
   if (!facts.isKnown(persistentvolumeclaims)) return undefined;
@@ -135,7 +140,7 @@ function whyUnscheduled(pod: Pod, facts: ObjectFacts): string {
 
   const matching = facts.list(nodes).filter((node) => nodeMatchesPod(pod, node));
   if (matching.length === 0) return 'no node matches its node selector or affinity';
-  const open = matching.filter((node) => isNodeReady(node) && !node.spec?.unschedulable);
+  const open = matching.filter((node) => !isOutOfService(node) && !node.spec?.unschedulable);
   if (open.length === 0) return 'every node that suits it is cordoned or not ready';
   if (open.every((node) => untoleratedTaint(node.spec?.taints, tolerations, repellingEffects)))
     return 'every node that suits it has a taint that it does not tolerate';
@@ -151,8 +156,7 @@ const inWords = (reason: string): string => reason.replace(/(?<=[a-z])(?=[A-Z])/
 export function podCause(pod: Pod, { reason, message }: Trouble, facts: ObjectFacts): string {
   const { nodeName = '', containers, initContainers = [] } = pod.spec;
   if (nodeName === '') return reason === 'Terminating' ? 'a finalizer holds the pod' : whyUnscheduled(pod, facts);
-  const node = facts.get(nodes, undefined, nodeName);
-  if (node && !isNodeReady(node)) return `its node ${nodeName} is down or not ready`;
+  if (isOutOfService(facts.get(nodes, undefined, nodeName))) return `its node ${nodeName} is down or not ready`;
   if (reason === 'Terminating') return `the pod has not ended on node ${nodeName}, although its grace period is over`;
   if (reason === keepsCrashing) return message;
 
@@ -172,5 +176,9 @@ export function podCause(pod: Pod, { reason, message }: Trouble, facts: ObjectFa
     if (state?.running) return `container ${name} runs, but has not finished starting, or fails its readiness probe`;
     if (state?.waiting) return `container ${name} does not start: ${inWords(oneWord(state.waiting.reason) ?? reason)}`;
   }
-  return `node ${nodeName} has not started it, or one of its readiness gates is not true`;
+  if (!pod.status?.containerStatuses?.some(({ ready }) => ready)) return `node ${nodeName} has not started it`;
+  const { readinessGates = [] } = pod.spec;
+  if (readinessGates.some(({ conditionType }) => !isConditionTrue(pod.status?.conditions, conditionType)))
+    return 'one of its readiness gates is not true';
+  return `it was marked not ready while node ${nodeName} did not report`;
 }

@@ -10,15 +10,9 @@ import { groupBy } from '../../lib/group-by.ts';
 import { own } from '../../lib/own-keys.ts';
 import { subjectText, timeOf } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
+import { isOutOfService } from './pod-trouble.ts';
 import { podGraceMs } from './progress.ts';
-import {
-  applicationOf,
-  applicationProblem,
-  countsOf,
-  isOutOfService,
-  topOwnerOf,
-  workloadSources,
-} from './workloads.ts';
+import { applicationOf, applicationProblem, countsOf, topOwnerOf, workloadSources } from './workloads.ts';
 
 /** The deletion timestamp is the end of the grace period. */
 const stopBeganAt = ({ metadata }: Pod): number =>

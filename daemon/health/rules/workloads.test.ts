@@ -1,4 +1,5 @@
 import t from 'tap';
+import { nodeLossCondition } from '../../apimachinery/balsa/node-loss.ts';
 import { judgeObjects } from '../judge.ts';
 import { listOf } from '../testing/objects.ts';
 import { lostNodeRule } from './nodes.ts';
@@ -165,6 +166,20 @@ t.test('a pod without a node has a cause', async (t) => {
   t.match(await causeWith(mounting, claim), 'claim db has no volume, and its StorageClass does not exist');
   t.equal(await causeWith(mounting, claim, classOf('Immediate')), 'its claim db has no volume');
   t.notMatch(await causeWith(mounting, claim, classOf('WaitForFirstConsumer')), 'claim');
+});
+
+t.test('a pod whose containers are ready has a cause', async (t) => {
+  const status = { phase: 'Running', containerStatuses: [{ name: 'main', ready: true }] };
+  const causeOn = async (host, spec = {}, pod = podWith('p', status)) =>
+    (await problemsOf([host, on('a', { ...pod, spec: { ...pod.spec, ...spec } })])).find(
+      ({ id }) => id === 'pod/shop/p',
+    ).cause;
+  const cutOff = node('a', 'True');
+  cutOff.status.conditions.push({ type: nodeLossCondition, status: 'True', reason: 'MachineUnreachable' });
+  t.equal(await causeOn(cutOff), 'its node a is down or not ready', 'although the Node is still Ready');
+  t.match(await causeOn(node('a', 'True')), 'marked not ready while node a did not report');
+  t.match(await causeOn(node('a', 'True'), { readinessGates: [{ conditionType: 'lb' }] }), 'readiness gates');
+  t.equal(await causeOn(node('a', 'True'), {}, podWith('p', { phase: 'Pending' })), 'node a has not started it');
 });
 
 t.test('a lost node names the applications that it takes along, and stands for no other', async (t) => {

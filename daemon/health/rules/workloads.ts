@@ -1,11 +1,9 @@
 // Decides which applications are down. `balsactl why` adds the causes that only logs and events show.
-import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { staysWithNode } from '../../apimachinery/balsa/pod-losses.ts';
 import {
   type AnyCondition,
   findCondition,
   isConditionTrue,
-  isNodeReady,
   isPodActive,
   isPodReady,
   isPodTerminal,
@@ -19,7 +17,7 @@ import { askWhy, isName, oneWord, type Problem, type Subject, subjectText, timeO
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
 import { keepsBeingEvicted } from './evictions.ts';
 import { isOutage } from './outage.ts';
-import { createdAt, hasFailed, isServing, podCause, podTrouble, type Trouble } from './pod-trouble.ts';
+import { createdAt, hasFailed, isOutOfService, isServing, podCause, podTrouble, type Trouble } from './pod-trouble.ts';
 import { isAboutToRetry, isWarmingUp, startLimitMs } from './progress.ts';
 
 export const workloadResources: readonly Resource[] = [
@@ -302,9 +300,6 @@ export function applicationProblem(object: Subject, { reason, message, cause = m
 
 const levelOf = (application: KubernetesObject, serves: boolean): Pick<Problem, 'level' | 'hasFailed'> =>
   isOutage(application, serves) ? { level: 'down' } : { level: 'will-break', hasFailed: true };
-
-export const isOutOfService = (node: Node | undefined): boolean =>
-  node !== undefined && (isSilent(node) || !isNodeReady(node));
 
 /** Returns the applications that have a pod on a node that is out of service, by that node, and those with a ready pod elsewhere. */
 export function placesOfApplications(facts: ObjectFacts): {
