@@ -43,7 +43,7 @@ export interface Problem {
   readonly node?: string | undefined;
   /** Of a lost node: the applications that do not come back by themselves. */
   readonly staysDown?: readonly Subject[] | undefined;
-  /** A lost node may be its only reason. */
+  /** A node that is lost, or that evicts its pods, may be its only reason. */
   readonly mayFollowLostNode?: boolean | undefined;
   /** It lasts until a user decides, so it is sent at once, and again if `next` changes. */
   readonly needsDecision?: boolean | undefined;
@@ -63,6 +63,13 @@ export interface Observation {
 }
 
 export const lostNodeKind = 'NodeLost';
+
+/** The conditions under which a node evicts pods, and what the node is short of. Each is also the kind of a problem. */
+export const pressures: ReadonlyMap<string, string> = new Map([
+  ['DiskPressure', 'disk space'],
+  ['MemoryPressure', 'memory'],
+  ['PIDPressure', 'process IDs'],
+]);
 
 /** Whether a text that the API does not validate, such as the name in an owner reference, has the form of an object's name. */
 export const isName = (text: string): boolean => /^[a-z0-9][a-z0-9.-]{0,252}$/.test(text);

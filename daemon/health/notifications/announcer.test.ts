@@ -99,6 +99,14 @@ t.test('a dead node is one message, until a workload outlasts its return', async
   t.strictSame(await lasts(3, [db, workload('blog', 'web')]), ['+shop/db -node/a']);
 });
 
+t.test('a full disk gives one message, although the evictions come one after the other', async (t) => {
+  const { lasts, state } = cluster();
+  const full = problem('node/a/DiskPressure', { kind: 'DiskPressure', node: 'a' });
+  const [web, db] = [workload('blog', 'web'), workload('shop', 'db')];
+  t.strictSame([...(await lasts(1, [full, web])), ...(await lasts(10, [full, web, db]))], [`+${full.id}`]);
+  t.match(state.text, 'Affected: deployment/web in blog, deployment/db in shop\n');
+});
+
 t.test("a lost node's message does not call a volume down that only lacks a copy", async (t) => {
   const { lasts, state } = cluster();
   const object = { kind: 'PersistentVolumeClaim', name: 'db', namespace: 'shop' };

@@ -1,7 +1,15 @@
 // Decides which problems to announce, and which to call off. It does no I/O.
 import { groupBy, inTurns } from '../../lib/group-by.ts';
 import { own } from '../../lib/own-keys.ts';
-import { type Level, lostNodeKind, nextText, type Observation, type Problem, subjectText } from '../problem.ts';
+import {
+  type Level,
+  lostNodeKind,
+  nextText,
+  type Observation,
+  type Problem,
+  pressures,
+  subjectText,
+} from '../problem.ts';
 
 /** A problem must last this long, and stay away this long. A rollout, a drain or an election is over sooner. */
 export const holdMs = 75_000;
@@ -30,6 +38,7 @@ export interface OpenProblem
   readonly since: number;
   readonly level?: Level;
   readonly isWarning?: boolean;
+  /** Also of a node that evicts its pods. */
   readonly isLostNode?: boolean;
   readonly isFlapping?: boolean;
   /** The cluster's ID when the problem began. A restore changes the ID, and an alert ends only under its own labels. */
@@ -176,7 +185,7 @@ export class ProblemTimes {
       mayFollowLostNode,
       needsDecision,
       isWarning,
-      isLostNode: problem.kind === lostNodeKind,
+      isLostNode: problem.kind === lostNodeKind || (namespace === undefined && pressures.has(problem.kind)),
       cluster: this.#cluster,
       application: level === 'down' && namespace !== undefined ? subjectText(problem.object) : undefined,
     };

@@ -16,7 +16,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, storageclasses } from '../../apimachinery/types/resources.ts';
-import { isName, oneWord, timeOf } from '../problem.ts';
+import { isName, oneWord, pressures, timeOf } from '../problem.ts';
 import type { ObjectFacts } from '../rule.ts';
 import { hasFailedOnce, isAboutToRestart, podGraceMs, startingMs } from './progress.ts';
 import { recurringCrashesOf } from './recurring-crash.ts';
@@ -116,6 +116,12 @@ export function podTrouble(pod: Pod, now: number, preparingMs = startingMs): Tro
 export const isOutOfService = (node: Node | undefined): boolean =>
   node !== undefined && (isSilent(node) || !isNodeReady(node));
 
+/** Says what the node is short of, if it evicts pods for that reason. */
+export function shortageOf({ metadata, status }: Node): string | undefined {
+  const [, lacking] = [...pressures].find(([type]) => isConditionTrue(status?.conditions, type)) ?? [];
+  return lacking && `node ${metadata.name} is short of ${lacking}`;
+}
+
 /** A claim that waits for its first consumer is unbound because its pod has no node, and not the other way round. */
 function claimFault(namespace: string | undefined, name: string, facts: ObjectFacts): string | undefined {
   if (!facts.isKnown(persistentvolumeclaims)) return undefined;
@@ -142,8 +148,11 @@ function whyUnscheduled(pod: Pod, facts: ObjectFacts): string {
   if (matching.length === 0) return 'no node matches its node selector or affinity';
   const open = matching.filter((node) => !isOutOfService(node) && !node.spec?.unschedulable);
   if (open.length === 0) return 'every node that suits it is cordoned or not ready';
-  if (open.every((node) => untoleratedTaint(node.spec?.taints, tolerations, repellingEffects)))
-    return 'every node that suits it has a taint that it does not tolerate';
+
+  const tainted = open.filter((node) => untoleratedTaint(node.spec?.taints, tolerations, repellingEffects));
+  const shortage = tainted.map(shortageOf).find(Boolean);
+  if (shortage !== undefined) return `${shortage}, and no other node can take it`;
+  if (tainted.length === open.length) return 'every node that suits it has a taint that it does not tolerate';
   return 'no node has room for its requests, or else its volumes, host ports or pod affinity rule the nodes out';
 }
 
@@ -180,5 +189,5 @@ export function podCause(pod: Pod, { reason, message }: Trouble, facts: ObjectFa
   const { readinessGates = [] } = pod.spec;
   if (readinessGates.some(({ conditionType }) => !isConditionTrue(pod.status?.conditions, conditionType)))
     return 'one of its readiness gates is not true';
-  return `it was marked not ready while node ${nodeName} did not report`;
+  return `it is marked not ready although its containers are ready, as after node ${nodeName} has failed to report`;
 }

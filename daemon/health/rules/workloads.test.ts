@@ -116,7 +116,7 @@ t.test('which pods and workloads are unhealthy', async (t) => {
 });
 
 const problemsOf = async (objects) =>
-  (await judgeObjects(listOf(objects), now, undefined, [lostNodeRule, podRule])).problems;
+  (await judgeObjects(listOf(objects), now, undefined, [lostNodeRule, podRule, ...workloadRules])).problems;
 const node = (name, status, spec = {}) => ({
   kind: 'Node',
   metadata: { name },
@@ -177,7 +177,7 @@ t.test('a pod whose containers are ready has a cause', async (t) => {
   const cutOff = node('a', 'True');
   cutOff.status.conditions.push({ type: nodeLossCondition, status: 'True', reason: 'MachineUnreachable' });
   t.equal(await causeOn(cutOff), 'its node a is down or not ready', 'although the Node is still Ready');
-  t.match(await causeOn(node('a', 'True')), 'marked not ready while node a did not report');
+  t.match(await causeOn(node('a', 'True')), 'marked not ready although its containers are ready');
   t.match(await causeOn(node('a', 'True'), { readinessGates: [{ conditionType: 'lb' }] }), 'readiness gates');
   t.equal(await causeOn(node('a', 'True'), {}, podWith('p', { phase: 'Pending' })), 'node a has not started it');
 });
@@ -197,6 +197,23 @@ t.test('a lost node names the applications that it takes along, and stands for n
     problems.filter((one) => !one.mayFollowLostNode).map(({ id }) => id),
     ['node/lost', 'owner/shop/other'],
   );
+});
+
+t.test('a node that evicts its pods is their cause, and its message may stand for them', async (t) => {
+  const full = node('full', 'True', { taints: [{ key: 'node.kubernetes.io/disk-pressure', effect: 'NoSchedule' }] });
+  full.status.conditions.push({ type: 'DiskPressure', status: 'True' });
+  const applications = [
+    podWith('waiting', { conditions: [{ type: 'PodScheduled', status: 'False' }] }),
+    set(),
+    on('full', podWith('evicted', { phase: 'Failed', reason: 'Evicted' }, { owner: 'set' })),
+    on('well', podWith('unready', { phase: 'Running' })),
+  ];
+  const followers = (problems) => problems.filter((one) => one.mayFollowLostNode).map(({ id }) => id);
+
+  const problems = await problemsOf([full, node('well', 'True'), ...applications]);
+  t.equal(problems[0].cause, 'node full is short of disk space, and no other node can take it');
+  t.strictSame(followers(problems), ['pod/shop/waiting', 'replicaset/shop/set']);
+  t.strictSame(followers(await problemsOf([node('full', 'True'), node('well', 'True'), ...applications])), []);
 });
 
 t.test('the summary says whether the application still serves, and the cause names the pod', async (t) => {

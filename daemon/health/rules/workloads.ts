@@ -17,7 +17,16 @@ import { askWhy, isName, oneWord, type Problem, type Subject, subjectText, timeO
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
 import { keepsBeingEvicted } from './evictions.ts';
 import { isOutage } from './outage.ts';
-import { createdAt, hasFailed, isOutOfService, isServing, podCause, podTrouble, type Trouble } from './pod-trouble.ts';
+import {
+  createdAt,
+  hasFailed,
+  isOutOfService,
+  isServing,
+  podCause,
+  podTrouble,
+  shortageOf,
+  type Trouble,
+} from './pod-trouble.ts';
 import { isAboutToRetry, isWarmingUp, startLimitMs } from './progress.ts';
 
 export const workloadResources: readonly Resource[] = [
@@ -329,6 +338,8 @@ export const isMissed = (pod: Pod): boolean => !isPodTerminal(pod) && !staysWith
 export const isOffOnPurpose = (node: Node, missed: readonly unknown[] | undefined): boolean =>
   node.spec?.unschedulable === true && missed?.length === 0;
 
+const someNodeEvicts = (facts: ObjectFacts): boolean => facts.list(resources.nodes).some(shortageOf);
+
 export const podRule: ObjectRule<Pod> = {
   name: 'pods',
   judges: resources.pods,
@@ -337,6 +348,7 @@ export const podRule: ObjectRule<Pod> = {
     const ownership = ownershipIn(facts);
     const { stranded } = placesOfApplications(facts);
     const onLostNodes = new Set([...stranded.values()].flat().map(subjectText));
+    const mayBeEvicted = someNodeEvicts(facts);
     const explained = new Map<string, string>();
     return (pod) => {
       const trouble = troubleAmong(pod, ownership, facts.now);
@@ -362,7 +374,7 @@ export const podRule: ObjectRule<Pod> = {
           ...levelOf(ownership.topOf(pod), serves),
           summary,
           quoted: { text: trouble.message },
-          mayFollowLostNode: isOutOfService(node) || (!node && onLostNodes.has(key)),
+          mayFollowLostNode: isOutOfService(node) || (!node && (mayBeEvicted || onLostNodes.has(key))),
         },
       ];
     };
@@ -374,13 +386,16 @@ export const workloadRules: readonly ObjectRule[] = workloadResources.map((resou
   name: resource.resource,
   judges: resource,
   reads: [resources.pods, ...(resource === resources.deployments ? [resources.replicasets] : [])],
-  mayRead: workloadSources,
+  mayRead: [...workloadSources, resources.nodes],
   prepare: (facts) => (workload) => {
     const ownership = ownershipIn(facts);
     const lack = lackOf(workload, ownership, facts.now);
     if (lack === undefined) return [];
 
-    const problem = applicationProblem(ownership.applicationOf(workload), lack);
+    const problem = {
+      ...applicationProblem(ownership.applicationOf(workload), lack),
+      mayFollowLostNode: ['Evicted', 'Failed', 'PodsMissing'].includes(lack.reason) && someNodeEvicts(facts),
+    };
     const application = ownership.topOf(workload);
     const serves = ownership.serves(problem.object, facts.now);
     if (lack.reason !== 'Evicted') return [{ ...problem, ...levelOf(application, serves) }];
