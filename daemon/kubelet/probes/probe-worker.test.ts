@@ -4,7 +4,7 @@ import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import t from 'tap';
 import type { Probe } from '../../apimachinery/types/core-v1.ts';
-import { until } from '../../lib/testing/eventually.ts';
+import { eventually, until } from '../../lib/testing/eventually.ts';
 import { PodFreezes } from '../../local-path/node/reading/pod-freezes.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { runHook } from '../pods/lifecycle-hooks.ts';
@@ -42,10 +42,10 @@ t.test('a stall that outlasts the timeout fails no probe', async (t) => {
   );
 });
 
-async function firstResult(probe: Probe, freezes = new PodFreezes(), events: string[] = []) {
-  const worker = new ProbeWorker({
-    kind: 'liveness',
-    probe: { ...probe, failureThreshold: 1 },
+const startWorker = (kind: string, probe: Probe, freezes = new PodFreezes(), events: string[] = []) =>
+  new ProbeWorker({
+    kind,
+    probe,
     target: {
       pod: { metadata: { uid: 'u' } },
       container,
@@ -59,10 +59,30 @@ async function firstResult(probe: Probe, freezes = new PodFreezes(), events: str
     started: () => true,
     onChange() {},
   });
+
+async function firstResult(probe: Probe, freezes?: PodFreezes, events?: string[]) {
+  const worker = startWorker('liveness', { ...probe, failureThreshold: 1 }, freezes, events);
   await until(() => worker.counts.success + worker.counts.failure > 0);
   worker.stop();
   return worker.outcome;
 }
+
+t.test('a container that has started is found long before its next regular probe', async (t) => {
+  for (const kind of ['readiness', 'startup']) {
+    let requests = 0;
+    const port = await listen(createServer((_, response) => response.writeHead(++requests > 3 ? 200 : 503).end()));
+    const events: string[] = [];
+    const worker = startWorker(
+      kind,
+      { httpGet: { port }, periodSeconds: 3600, failureThreshold: 2 },
+      undefined,
+      events,
+    );
+    await eventually(`the ${kind} probe succeeds`, () => worker.outcome === 'success');
+    worker.stop();
+    t.same([requests, worker.counts.failure, events.length], [4, 1, 1], 'only the regular failure counts');
+  }
+});
 
 t.test('a server that hangs up during a stall is asked again; one that hangs fails', async (t) => {
   const impatient = createServer((_, response) => response.end()).once('connection', (socket) => {

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
 import { endsWithin } from '../../lib/bounded-wait.ts';
@@ -106,6 +107,7 @@ export class ProbeWorker {
   #isDiagnosing = false;
   /** The one look at the probe's command. */
   #command: Promise<Diagnosis | undefined> | undefined;
+  #firstProbeAt: number | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
 
@@ -164,7 +166,43 @@ export class ProbeWorker {
     if (this.#stopped) return;
     if (this.#note(finding)) return;
     const dueAt = period < 1000 ? began + period : Math.round((began + period) / gridMs) * gridMs;
+    if (this.#isStarting() && (await this.#succeedsBefore(dueAt, began)) && this.#note({ outcome: 'success' })) return;
     this.#schedule(Math.max(0, Math.ceil(dueAt - performance.now())));
+  }
+
+  /** Whether one success would make the container Ready, or started, for the first time. */
+  #isStarting(): boolean {
+    const { kind, probe, before } = this.#options;
+    return (
+      kind !== 'liveness' && before === undefined && this.counts.success === 0 && (probe.successThreshold ?? 1) === 1
+    );
+  }
+
+  /**
+   * The first probe comes right after the start, when hardly any program listens yet. A whole period until the next
+   * one would be downtime for an only replica. So further probes fill the period, with pauses that grow with the
+   * container's age. Only a success counts: their failures make no event, and do not use up a startup probe's threshold.
+   */
+  async #succeedsBefore(dueAt: number, lastBegan: number): Promise<boolean> {
+    const { target, freezes } = this.#options;
+    this.#firstProbeAt ??= lastBegan;
+    for (let began = lastBegan; ; ) {
+      const now = performance.now();
+      const pauseMs = Math.max(gridMs, (now - this.#firstProbeAt) / 4, 2 * (now - began));
+      if (now + pauseMs > dueAt - gridMs) return false;
+      await delay(pauseMs, undefined, { ref: false });
+      if (this.#stopped) return false;
+
+      began = performance.now();
+      // The regular probe reports a lasting error.
+      const finding = await freezes
+        .undisturbed(target.pod.metadata?.uid ?? '', () => probeOnce(this.#options))
+        .catch(() => undefined);
+      if (finding?.outcome !== 'success' || this.#stopped) continue;
+      this.counts.success++;
+      await this.#diagnose(finding);
+      return true;
+    }
   }
 
   async #attempt(): Promise<Finding> {
@@ -232,7 +270,7 @@ export class ProbeWorker {
   }
 
   /** Counts a result towards its threshold. True when there is nothing left for this probe to do. */
-  #note({ outcome }: Finding): boolean {
+  #note({ outcome }: Pick<Finding, 'outcome'>): boolean {
     const { kind, probe, onChange } = this.#options;
     // No answer at all says nothing about the container.
     if (outcome === 'unknown') return false;
