@@ -156,14 +156,13 @@ const rows = {
     },
   },
   failover: {
-    summary: 'what clients see when a node is lost, or only seems to be, and what happens to an only replica',
+    summary: 'what clients see when a node is lost, or only seems to be',
     subjects: ['cluster', 'network'],
     fullRun: [
       ['--agent'],
       ['--agent', '--notifications'],
       ['--proxy-mode=iptables', '--only=follower'],
       ['--agent', '--minutes=60'],
-      ...['one-machine', 'two-machines', 'server-and-agents'].map((layout) => [`--only-replicas=${layout}`]),
     ],
     options: {
       ...{ seed, dist, only, minutes: minutes(0), out: out('failover') },
@@ -173,8 +172,6 @@ const rows = {
       kubernetes: text('its timers: default or tuned'),
       patience: positive('seconds to wait for a recovery', 90),
       faults: list('of cpu, loss, delay, link, restart, kill and upgrade; or outage, which must fail'),
-      'only-replicas': text('the layout: one-machine, two-machines or server-and-agents'),
-      alone: flag('with --only-replicas: do not compare with Kubernetes'),
       'no-burners': flag('leave out the fault cpu, on a machine that is busy anyway'),
     },
   },
@@ -358,6 +355,24 @@ const rows = {
     subjects: ['storage'],
     fullRun: [['--seeds=38']],
     options: { ...series, dist, only, out: out('volumes'), trials: list('these trials, as the log names them') },
+  },
+  year: {
+    summary: 'a real stack through a year of chores, beside Kubernetes',
+    subjects: ['cluster', 'installation', 'kubelet', 'storage'],
+    fullRun: [
+      ...['one-machine', 'server-and-agents', 'three-servers'].map((layout) => [`--layout=${layout}`]),
+      ['--figures'],
+    ],
+    options: {
+      ...{ seed, archive, only, hold, out: out('year') },
+      layout: text('one-machine, server-and-agents or three-servers (default: by the seed)'),
+      chores: positive('how many (default: one of each kind)'),
+      alone: flag('do not compare with Kubernetes'),
+      'no-upgrade': flag('install the archive itself, instead of the last release and an upgrade'),
+      'own-kernels': flag('run the machines on user-mode Linux, which three-servers does by default'),
+      'one-kernel': flag("run three-servers on this machine's kernel, without replicated volumes"),
+      figures: flag('measure one machine instead: memory, CPU time, disk writes and the time from power-on'),
+    },
   },
 } satisfies Record<string, Omit<Rig, 'name' | 'file'> & { file?: string }>;
 

@@ -145,8 +145,9 @@ await t.test('a host that dies in a release without a working program boots the 
   await eventuallySucceeds('the new release hangs', () => two.sh('rm /hung'), 300_000, 1000);
   // The reset ends systemd a moment before the rest, and the guard would take that for a failed start.
   await two.sh('systemctl kill --signal STOP balsa-upgrade');
-  const rebooted = await two.reset();
+  await two.cutPower();
+  await two.powerOn();
   t.match(await result, { code: 1, output: /two has returned to [\d.]+, because the switch was interrupted/ });
-  await eventually('its files are as before', async () => (await rebooted.sh(footprint)) === files);
-  t.match(await rebooted.try('test -e /hung'), { code: 1 }, 'the new release did not run again');
+  await eventually('its files are as before', async () => (await two.sh(footprint)) === files);
+  t.match(await two.try('test -e /hung'), { code: 1 }, 'the new release did not run again');
 });

@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { shippedStack } from '../../scripts/test/shipped-stack.ts';
 import { joinFlags } from '../harness/cluster.ts';
-import type { Machine } from '../harness/machines/machine.ts';
 import { bootSystemdHost } from '../harness/machines/systemd-host.ts';
 import { Switch } from '../harness/namespace.ts';
 import { eventually, TestNode } from '../harness/test-node.ts';
@@ -20,12 +19,11 @@ t.teardown(() => wires.destroy());
 const programs = dirname(stack['BALSA_CNI_BIN_DIR'] ?? '');
 const project = fileURLToPath(new URL('../..', import.meta.url));
 const host = await bootSystemdHost('bookworm', 'victim', wires, project, { packages: [], directories: [programs] });
-let machine: Machine = host;
 const pool = `--load-balancer-pool=${wires.prefix}.200-${wires.prefix}.219`;
 const first = new TestNode(wires.plug(`balsa-rb1-${process.pid}`), [pool]);
 const outside = wires.plug(`balsa-rb2-${process.pid}`);
 t.teardown(async () => {
-  t.comment((await machine.try('journalctl -u balsad -o cat -n 200', 30_000)).output);
+  t.comment((await host.try('journalctl -u balsad -o cat -n 200', 30_000)).output);
   for (const part of [host, first, outside]) await part.destroy();
 });
 const kubectl = (words: string) => first.kubectl(words.split(' '), { timeout });
@@ -37,7 +35,7 @@ async function install(flags: readonly string[]): Promise<void> {
     export BALSA_CNI_BIN_DIR=${programs}/cni BALSA_NATIVE_DIR=${stack['BALSA_NATIVE_DIR']}
     exec node /mnt/dist/balsad.js ${flags.join(' ')}`;
   writeFileSync(join(host.root, 'usr/bin/balsad'), launcher, { mode: 0o755 });
-  await machine.sh('cp /mnt/deploy/balsad.service /etc/systemd/system; systemctl enable --now balsad', timeout);
+  await host.sh('cp /mnt/deploy/balsad.service /etc/systemd/system; systemctl enable --now balsad', timeout);
 }
 
 /** The server exits at once on SIGTERM. */
@@ -71,11 +69,10 @@ async function failuresDuring(action: () => Promise<unknown>): Promise<string[]>
 }
 
 const podsOnMachine = () => kubectl('get pods --field-selector=spec.nodeName=victim -o name');
-const holdsAddress = async () => /\.2[01]\d\/32/.test(await machine.sh(`${programs}/fallback/ip address`));
+const holdsAddress = async () => /\.2[01]\d\/32/.test(await host.sh(`${programs}/fallback/ip address`));
 
 async function reboot(): Promise<void> {
-  await machine.try('systemctl reboot');
-  machine = await host.bootAfterShutdown();
+  await host.reboot();
   await kubectl('rollout status deployment/pair');
   await eventually('its address returns', holdsAddress, timeout, 2000);
 }
@@ -103,6 +100,6 @@ await t.test('a reboot, a drain and a restart', { timeout: 5 * timeout }, async 
 
   await kubectl(`uncordon ${first.name}`);
   const afterDrain = await podsOnMachine();
-  await machine.sh('systemctl restart balsad');
+  await host.sh('systemctl restart balsad');
   t.equal(await podsOnMachine(), afterDrain, 'a restart of balsad moves nothing');
 });

@@ -62,18 +62,36 @@ function copyNpmPackages(tree: string): void {
   execFileSync('cp', ['-a', ...names, to], { cwd: from });
 }
 
+/** Writes the sources of `commit` to a new folder of `directory`, and returns that folder. */
+function checkOut(commit: string, directory: string): string {
+  const tree = join(directory, 'tree');
+  mkdirSync(tree);
+  execFileSync('tar', ['-xC', tree], {
+    input: execFileSync('git', ['archive', commit], { cwd: root, maxBuffer: 1 << 30 }),
+  });
+  shareCompiledObjects(tree);
+  copyNpmPackages(tree);
+  return tree;
+}
+
+/** Returns the path of a release's archive, built by the release's own script and cached. install.sh is beside it. */
+export function archiveOf({ commit }: Release): string {
+  const directory = cached(`archive-${commit}`, process.arch, (draft) => {
+    const tree = checkOut(commit, draft);
+    const build = 'npm run setup && npm run archive -- --out "$0"';
+    const env = { ...process.env, CCACHE_BASEDIR: tree };
+    execFileSync('sh', ['-ec', build, draft], { cwd: tree, env, stdio: ['ignore', 2, 2] });
+    rmSync(tree, { recursive: true });
+  });
+  return join(directory, readdirSync(directory).find((name) => name.endsWith('.tar.gz'))!);
+}
+
 const node20 = (): string => (process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node'));
 
 /** Returns the programs of a release, built from this repository's history and cached. */
 export function programsOf({ commit }: Release, node = node20()): Programs {
   const dist = cached(`release-${commit}`, rocksdbMajor(), (draft) => {
-    const tree = join(draft, 'tree');
-    mkdirSync(tree);
-    execFileSync('tar', ['-xC', tree], {
-      input: execFileSync('git', ['archive', commit], { cwd: root, maxBuffer: 1 << 30 }),
-    });
-    shareCompiledObjects(tree);
-    copyNpmPackages(tree);
+    const tree = checkOut(commit, draft);
     const env = {
       ...process.env,
       PATH: `${join(node, '..')}:${process.env['PATH']}`.replace('/usr/lib/ccache:', ''),

@@ -114,4 +114,12 @@ t.test('volumes move between a server and an agent behind NAT', async (t) => {
       [],
     );
   });
+
+  await t.test('a volume that no pod has mounted yet is not missing', async (t) => {
+    await server.apply(claim('unused', { annotations: { 'volume.kubernetes.io/selected-node': server.name } }));
+    await volumeOf(server, 'unused');
+    const { code, stderr } = await server.balsactl('volume', 'move', 'unused', '--to', agent.name);
+    t.equal(code, 0, stderr);
+    t.ok(existsSync((await volumeOf(server, 'unused')).path));
+  });
 });

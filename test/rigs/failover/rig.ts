@@ -11,18 +11,6 @@
 //
 // --minutes looks for false alarms instead: under saturated CPUs, 5% packet loss and 300 ms of delay, links drop for
 // 2 s, and balsad is restarted, killed, or taken to the last release and back. No pod or kept connection may end.
-//
-// --only-replicas runs three real programs with one replica each: PostgreSQL on a local claim, SQLite on an NFS claim,
-// and Mosquitto on a host port. Clients outside write on kept and on new connections, and each write names its pod.
-// The seed draws the strategies and the faults: `kubectl delete pod`, an eviction, a drain, links that drop for 5 to
-// 60 s, and a one-way link. Kubernetes' own programs get the same seed at the same time. These are findings:
-// - two writers: a pod acknowledges a write that was sent after its replacement had begun;
-// - an acknowledged write that is lost, or an application that does not recover;
-// - more new pods, restarts or broken connections than on Kubernetes, or an outage that is 15 s longer.
-//
-// The NFS server is NFS-Ganesha on a host of its own. Each node reaches it over its own link, by NFSv3, with libnfs.
-// That client is mounted through FUSE and is not the kernel's: it caches nothing, and its locks hold only within a node,
-// as with the options noac and nolock. NFSv4's leases are not tried. All nodes share one kernel and one clock.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
@@ -41,10 +29,6 @@ import { type Cluster, keepLogs, roles } from './cluster.ts';
 import { faultNames, runFalseAlarms } from './false-alarms.ts';
 import { fetchKubernetes, startUpstream } from './kubernetes.ts';
 import { printMeasured, printTable, type Row } from './measures.ts';
-import { fetchPrograms, writeImages } from './only-replicas/images.ts';
-import { fetchNfs, startNas } from './only-replicas/nas.ts';
-import { type Layout, layouts } from './only-replicas/plan.ts';
-import { compareWithKubernetes, runRounds } from './only-replicas/run.ts';
 import { isBad } from './traffic.ts';
 import { Trial } from './trial.ts';
 import { trials } from './trials.ts';
@@ -58,27 +42,15 @@ const faults = choose(options.faults ?? harmless, faultNames).filter(
 );
 if ([timing, minutes > 0, options.notifications].filter(Boolean).length > 1)
   refuse('choose one of --minutes, --kubernetes and --notifications');
-const layout = options['only-replicas'] && choose([options['only-replicas']], Object.keys(layouts) as Layout[])[0];
-if (layout && (minutes > 0 || options.notifications || options.agent))
-  refuse('--only-replicas takes none of --minutes, --notifications and --agent');
 
-const outOf = (timers: string | undefined): string =>
-  join(options.out, [minutes > 0 && 'false-alarms', layout, timers, proxyMode, seed].filter(Boolean).join('-'));
-const isComparison = layout && !timing && !options.alone;
-
-if (timing || isComparison) fetchKubernetes();
+if (timing) fetchKubernetes();
 if (timing || minutes === 0) fetched.traefik();
-if (layout) {
-  fetchPrograms();
-  fetchNfs();
-}
-if (isComparison) finish(await compareWithKubernetes(outOf(undefined), outOf('default')));
 if (minutes > 0 && faults.includes('upgrade')) programsOf(previousRelease);
 await enterOwnHost(import.meta.url);
 sh('ip link set lo up');
 
 const system = timing ? `Kubernetes with ${timing} timers` : 'Balsa';
-const out = outOf(timing);
+const out = join(options.out, [minutes > 0 && 'false-alarms', timing, proxyMode, seed].filter(Boolean).join('-'));
 mkdirSync(out, { recursive: true });
 
 async function measureTable(cluster: Cluster, receiver?: NotificationReceiver): Promise<Row[]> {
@@ -114,29 +86,21 @@ const hasPassed = await withCleanUp(async (scope) => {
   writeFileSync(join(dist, 'package.json'), '{ "type": "module" }');
 
   const testbed = new Testbed(scope, programsIn(dist));
-  const serverCount = layout ? 1 : 3;
-  const nodeCount = layout ? layouts[layout] : serverCount + Number(options.agent);
+  const serverCount = 3;
+  const nodeCount = serverCount + Number(options.agent);
   const nodes = Array.from({ length: nodeCount }, (_, index) => testbed.host(`node-${index + 1}`));
   if (proxyMode) for (const node of nodes) node.configure(`--proxy-mode=${proxyMode}`);
   const receiver = options.notifications
     ? await startNotificationReceiver(testbed.host('receiver').namespace)
     : undefined;
   if (receiver) for (const server of nodes.slice(0, 3)) server.configure(receiver.flag);
-  const nasHost = layout ? testbed.host('nas') : undefined;
-  keepLogs(scope, nasHost ? [...nodes, nasHost] : nodes, out);
-  const nas = nasHost && (await startNas(scope, nasHost, nodes));
-  if (layout) await writeImages(scope, nodes);
+  keepLogs(scope, nodes, out);
   log(`starting ${system} in ${nodes.map((node) => node.directory).join(', ')}; the logs go to ${out}`);
   const cluster = await (timing
     ? startUpstream(scope, testbed, nodes, timing, proxyMode)
     : startBalsa(testbed, nodes, serverCount));
   const api = cluster.connect(nodes[0]!);
   scope.teardown(() => api.close());
-  if (nas) {
-    const setting = { cluster, api, nas, hasProvisioner: !timing, patienceMs: options.patience * 1000, out };
-    return (await runRounds(setting, seed, options.only)) || Boolean(timing);
-  }
-
   await deploy(api, cluster);
   if (minutes > 0) return (await runFalseAlarms(scope, cluster, api, { seed, minutes, faults })) === 0;
 

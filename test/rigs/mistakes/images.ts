@@ -1,10 +1,9 @@
 // The applications' images: Debian's nginx and Redis, and the scripts of programs/ with busybox, curl and redis-cli.
-import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
 import { cached, cachePath } from '../../../scripts/lib/cache.ts';
-import { staticBusybox } from '../../../scripts/prerequisites.mjs';
+import { file, link, systemWith } from '../../harness/debian-image.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 
 const versions = {
@@ -27,34 +26,7 @@ ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `  ${name}_
 }
 `;
 
-const file = (name: string, content: string | Buffer, mode = 0o644) => ({ name, mode, content: Buffer.from(content) });
-const link = (name: string, linkname: string) => ({ name, type: 'symlink', linkname });
-const directory = (name: string, mode = 0o755) => ({ name, type: 'directory', mode });
 const script = (name: string): Buffer => readFileSync(new URL(`programs/${name}.sh`, import.meta.url));
-
-/** Busybox, and Debian's `programs` in /usr/bin with their libraries. */
-export function systemWith(debian: string, programs: readonly string[]) {
-  const triplet = readdirSync(join(debian, 'usr/lib')).find((name) => name.endsWith('-linux-gnu'))!;
-  const libraries = join(debian, 'usr/lib', triplet);
-  const loader = readdirSync(libraries).find((name) => name.startsWith('ld-linux'))!;
-  const needed = programs.flatMap((program) => {
-    const args = ['--library-path', libraries, '--list', join(debian, program)];
-    return execFileSync(join(libraries, loader), args, { encoding: 'utf8' }).match(/(?<==> )\/\S+/g) ?? [];
-  });
-  const applets = execFileSync(staticBusybox(), ['--list'], { encoding: 'utf8' }).trim().split('\n');
-  return [
-    directory('tmp', 0o1777),
-    file('etc/passwd', 'root:x:0:0::/:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n'),
-    file('etc/group', 'root:x:0:\nnogroup:x:65534:\n'),
-    file('bin/busybox', readFileSync(staticBusybox()), 0o755),
-    ...applets.filter((name) => name !== 'busybox').map((name) => link(`bin/${name}`, 'busybox')),
-    ...['lib', 'lib64'].map((name) => link(name, 'usr/lib')),
-    ...[...new Set([join(libraries, loader), ...needed])].map((path) =>
-      file(`usr/lib/${basename(path)}`, readFileSync(path), 0o755),
-    ),
-    ...programs.map((path) => file(`usr/bin/${basename(path)}`, readFileSync(join(debian, path)), 0o755)),
-  ];
-}
 
 function imagesOf(debian: string) {
   const image = (name: string, files: object[], ...Entrypoint: string[]) => ({

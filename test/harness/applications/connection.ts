@@ -1,4 +1,11 @@
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+  readonly tls?: { readonly servername: string; readonly ca: string };
+}
 
 /** A TCP connection that is read piece by piece. A read throws once the connection has ended. */
 export class Connection {
@@ -6,8 +13,8 @@ export class Connection {
   readonly #chunks: AsyncIterator<Buffer>;
   #unread = Buffer.alloc(0);
 
-  constructor(host: string, port: number) {
-    this.#socket = connect({ host, port, noDelay: true });
+  constructor({ host, port, tls }: Address) {
+    this.#socket = tls ? connectTls({ host, port, ...tls }) : connect({ host, port, noDelay: true });
     // The next read throws the error.
     this.#socket.on('error', () => {});
     this.#chunks = this.#socket[Symbol.asyncIterator]();
@@ -27,6 +34,13 @@ export class Connection {
   async readLine(): Promise<string> {
     while (!this.#unread.includes('\n')) await this.#receive();
     return (await this.read(this.#unread.indexOf('\n') + 1)).toString().trimEnd();
+  }
+
+  /** Reads until the server closes the connection. */
+  async readToEnd(): Promise<string> {
+    const chunks: Buffer[] = [this.#unread];
+    for (let next = await this.#chunks.next(); !next.done; next = await this.#chunks.next()) chunks.push(next.value);
+    return Buffer.concat(chunks).toString();
   }
 
   async #receive(): Promise<void> {

@@ -1,0 +1,139 @@
+// Balsa, installed and operated by the guide's commands.
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import type { Scope } from '../../bench/common/clean-up.ts';
+import { startServer } from '../../bench/common/processes.ts';
+import { scratchDirectory } from '../../bench/common/testbed.ts';
+import { sh } from '../../harness/commands.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
+import { localPathClass } from '../../harness/volumes.ts';
+import type { Cluster } from './cluster.ts';
+import { Inbox } from './inbox.ts';
+import type { Host, Site } from './site.ts';
+
+const backupPort = 8000;
+
+export class Balsa implements Cluster {
+  readonly site: Site;
+  readonly hasIngressProxy = true;
+  readonly addOns = [];
+  readonly inbox = new Inbox();
+  readonly #scope: Scope;
+  /** The folder of the share with the release that the nodes run. */
+  #release: 'earlier' | 'current';
+  #admin!: Host;
+
+  /** With an `earlier` archive, the cluster begins on that release. */
+  constructor(scope: Scope, site: Site, archive: string, earlier?: string) {
+    this.site = site;
+    this.#scope = scope;
+    this.#release = earlier === undefined ? 'current' : 'earlier';
+    for (const [name, path] of Object.entries({ current: archive, ...(earlier && { earlier }) })) {
+      const directory = join(site.share, name);
+      mkdirSync(directory);
+      copyFileSync(join(dirname(path), 'install.sh'), join(directory, 'install.sh'));
+      sh(`cp ${path} balsa.tar.gz; sha256sum balsa.tar.gz > balsa.tar.gz.sha256`, directory);
+    }
+  }
+
+  get replicatesVolumes(): boolean {
+    return this.site.servers.length === 3 && this.site.options.hasOwnKernels;
+  }
+
+  /** From now on, kubectl and balsactl use `server`. */
+  async workOn(server: Host): Promise<void> {
+    this.#admin = server;
+    await this.site.connect(server, '/var/lib/balsa/admin.kubeconfig');
+  }
+
+  balsactl(words: string): Promise<string> {
+    return this.site.type(this.#admin, `balsactl ${words}`);
+  }
+
+  installOn(host: Host, flags = ''): Promise<string> {
+    const directory = join(this.site.share, this.#release);
+    return this.site.type(host, `sh ${directory}/install.sh ${directory}/balsa.tar.gz ${flags}`);
+  }
+
+  async join(host: Host): Promise<void> {
+    const isServer = this.site.servers.includes(host);
+    const [token] = /\S+@sha256:\w+/.exec(await this.balsactl(`token create${isServer ? ' --role server' : ''}`))!;
+    const role = isServer ? ' --role server,agent' : '';
+    await this.installOn(host, `--join ${this.#admin.namespace.address} --token ${token}${role}`);
+  }
+
+  async install(): Promise<void> {
+    const { site } = this;
+    const [first, ...others] = site.hosts;
+    await this.installOn(first!);
+    await this.workOn(first!);
+    for (const host of others) await this.join(host);
+    if (this.replicatesVolumes) await site.apply([localPathClass('replicated', { replicas: '2' })]);
+
+    const flags = ['--config=/dev/null', `--addr=${site.address}:${backupPort}`, scratchDirectory(this.#scope)];
+    const rclone = join(fetched.rclone(), 'bin/rclone');
+    const repository = await startServer(rclone, ['serve', 'restic', ...flags], site.options.logs);
+    this.#scope.teardown(() => repository.stop());
+    const backup = `repository: rest:http://${site.address}:${backupPort}/home\npassword: a long random text\n`;
+    writeFileSync(join(site.share, 'backup.yaml'), backup);
+    await this.balsactl(`config set backup-config=${site.share}/backup.yaml`);
+    await this.balsactl(`config set notify-url=${await this.inbox.listen(this.#scope, site)}`);
+  }
+
+  async provide() {
+    return { storageClassName: this.replicatesVolumes ? 'replicated' : undefined, objects: [] };
+  }
+
+  /** An upgrade knows a release by its sum, which an empty gzip member changes. So each upgrade has a new release. */
+  async upgrade(): Promise<void> {
+    const directory = join(this.site.share, 'current');
+    sh('gzip < /dev/null >> balsa.tar.gz; sha256sum balsa.tar.gz > balsa.tar.gz.sha256', directory);
+    const isFromEarlier = this.#release === 'earlier';
+    if (isFromEarlier) await this.balsactl('config set fast-failover=false');
+    await this.balsactl(`upgrade ${directory}/balsa.tar.gz`);
+    this.#release = 'current';
+    if (isFromEarlier) await this.balsactl('config set fast-failover=true');
+  }
+
+  /** Follows "Recover from a loss" after `dead` has been lost for good, and `successor` has been booted in its place. */
+  async replace(dead: Host, successor: Host): Promise<void> {
+    const { site } = this;
+    const survivor = site.servers.find((server) => server !== successor);
+    if (survivor === undefined) {
+      await this.installOn(successor);
+      await site.type(successor, `balsactl snapshot restore --backup-config ${site.share}/backup.yaml --replace`);
+      await this.workOn(successor);
+      for (const agent of site.agents) await site.type(agent, `balsactl install --join ${successor.namespace.address}`);
+      return;
+    }
+
+    await this.workOn(survivor);
+    // No server can join while another is down, so the volumes of a dead server go to a survivor.
+    const isServer = site.servers.includes(successor);
+    if (!isServer) await this.join(successor);
+    await eventually(
+      `${dead.name} is NotReady`,
+      async () => /NotReady/.test(await site.kubectl(`get node ${dead.name}`)),
+      180_000,
+    );
+    if (!this.replicatesVolumes && (await site.kubectl('get pv -o json')).includes(`"${dead.name}"`))
+      await this.balsactl(
+        `volume restore --from-node ${dead.name} --to ${(isServer ? survivor : successor).name} --yes`,
+      );
+    await this.balsactl(`node remove ${dead.name}`);
+    if (isServer) await this.join(successor);
+  }
+
+  drain(host: Host): Promise<string> {
+    return this.balsactl(`node drain ${host.name}`);
+  }
+
+  uncordon(host: Host): Promise<string> {
+    return this.balsactl(`node uncordon ${host.name}`);
+  }
+
+  checkHealth(): Promise<string> {
+    return this.#admin.sh('balsactl status', 120_000);
+  }
+}
