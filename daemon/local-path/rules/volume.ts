@@ -157,6 +157,9 @@ export const generationOf = (volume: PersistentVolume): number => generationIn(v
 /** Returns the generation with which the directory is to be created, or 0 if that is not requested. */
 export const makeRequestOf = (volume: PersistentVolume): number => generationIn(volume, makeRequestAnnotation);
 
+/** Whether the volume is new, and its node has not yet reported its directory. */
+export const isUnmade = (volume: PersistentVolume): boolean => makeRequestOf(volume) === firstGeneration;
+
 /** Returns the generation to request when an administrator gives up a missing volume. The provisioner requests `firstGeneration`. */
 export const acceptRequestFor = (volume: PersistentVolume): number =>
   Math.max(generationOf(volume), firstGeneration) + 1;

@@ -22,7 +22,7 @@ import { describeOperation, fillsNewVolume, operationOf, outcomesOf, runsVolumeJ
 import { changeVolume, requestOperation } from '../../rules/operation-writes.ts';
 import type { RunningBackup } from '../../rules/overdue-prune.ts';
 import { claimsExcludedBy } from '../../rules/velero-excludes.ts';
-import { firstGeneration, isMissing, localPathOf, makeRequestOf } from '../../rules/volume.ts';
+import { isMissing, isUnmade, localPathOf } from '../../rules/volume.ts';
 import { contentWarnings } from './backup-contents.ts';
 import { operationIdFor, recordOf, type VolumeRecord, withRecord } from './volume-record.ts';
 
@@ -238,7 +238,7 @@ export class VolumeBackups {
       if (node === undefined || volume.status?.phase !== 'Bound' || claim === undefined || claim.metadata.uid !== uid)
         return [];
       const operation = operationOf(volume);
-      const hasNoFilesYet = makeRequestOf(volume) === firstGeneration || (operation && fillsNewVolume(operation));
+      const hasNoFilesYet = isUnmade(volume) || (operation && fillsNewVolume(operation));
       return hasNoFilesYet || optsOutOfBackups(claim, volume, excluded)
         ? []
         : [{ volume, claim, node, record: recordOf(volume, repository) }];

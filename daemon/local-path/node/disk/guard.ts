@@ -202,8 +202,8 @@ export class LocalPathGuard {
     return this.#options.replication;
   }
 
-  /** Makes or checks the ordinary image that is to become a replicated volume's first copy. */
-  async prepareSeed(volume: PersistentVolume, signal?: AbortSignal): Promise<void> {
+  /** Makes or checks a volume that no pod asks for, such as the ordinary image that is to become a replicated volume's first copy. */
+  async prepare(volume: PersistentVolume, signal?: AbortSignal): Promise<void> {
     const local = localPathOf(volume);
     if (local?.node !== this.#options.nodeName) throw new Error('the volume is on another node');
     const { problem, movedTo } = await this.#check(volume, local, undefined, signal);

@@ -6,7 +6,9 @@ import { KeyedMutex } from '../../../lib/mutex.ts';
 import { own } from '../../../lib/own-keys.ts';
 import type { JobReply, JobRequest } from '../../rules/job.ts';
 import { operationOf } from '../../rules/operation.ts';
+import { isReplicated } from '../../rules/replication/record.ts';
 import { type JobName, roleOf, ruleOf } from '../../rules/step-table.ts';
+import { isUnmade } from '../../rules/volume.ts';
 import type { Job, JobHost } from './job.ts';
 
 /** How long a request waits for its job to end. */
@@ -96,6 +98,14 @@ export class JobRunner {
       try {
         await previous?.ended;
         signal.throwIfAborted();
+        // A directory is made for the volume's first pod. If a backup or a move comes first, it gets the same.
+        if (
+          role === 'source' &&
+          operation.source.volume === request.volume &&
+          isUnmade(volume) &&
+          !isReplicated(volume)
+        )
+          await kubelet.localPaths.prepare(volume, signal);
         const result = await this.#table[request.job as JobName]({
           ...this.#host,
           volume,

@@ -52,7 +52,7 @@ export async function createCopy(context: NodeContext, findings: Findings): Prom
 
   if (own.state === 'Seed') {
     if (own.takesUnlisted) await releaseUnknownCopy(context, findings);
-    if (!(await copy.files.exists())) await guard.prepareSeed(volume, signal);
+    if (!(await copy.files.exists())) await guard.prepare(volume, signal);
     await guard.exclusive(place.volume, () => copy.files.adoptImage());
   } else {
     const unmounted = await whyNotMounted(dataDir, place);

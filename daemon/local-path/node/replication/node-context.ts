@@ -12,7 +12,7 @@ import type { LocalCopy } from './local-copy.ts';
 /** The methods of `LocalPathGuard` that replication calls. */
 interface VolumeGuard {
   exclusive<T>(volume: string, task: () => Promise<T>): Promise<T>;
-  prepareSeed(volume: PersistentVolume, signal?: AbortSignal): Promise<void>;
+  prepare(volume: PersistentVolume, signal?: AbortSignal): Promise<void>;
 }
 
 /** What the kubelet gives to the loops of replicated volumes. */
