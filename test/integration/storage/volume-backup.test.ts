@@ -119,6 +119,15 @@ await t.test('a missing volume is not backed up, and its restore brings all back
   t.equal(await inVolume(node, 'db', 'cat plain'), 'plain\n');
 });
 
+await t.test('a volume that no pod has mounted yet is backed up, and not called missing', async (t) => {
+  await node.apply(
+    claim('unused', { annotations: { ...annotations, 'volume.kubernetes.io/selected-node': node.name } }),
+  );
+  await volumeOf(node, 'unused');
+  const { code, stderr } = await node.balsactl('volume', 'backup', 'unused');
+  t.equal(code, 0, stderr);
+});
+
 await t.test('a restore goes into a new claim, or replaces the files', async (t) => {
   await inVolume(node, 'db', 'echo later > later');
   t.match(await volume('restore', 'db', '--into', 'copy'), {

@@ -209,10 +209,13 @@ const fillDisk: Draw = (random, { hostCount }) => {
   };
 };
 
+/** After restarts of the API, client-go waits for up to a minute, so Traefik would miss the next chore on Balsa alone. */
+const awaitWatchers = () => delay(60_000, undefined);
+
 const upgrade: Draw = () => ({
   title: 'upgrade Balsa',
   goesUnnoticed: true,
-  runOnBalsa: ({ cluster }) => cluster.upgrade().then(() => undefined),
+  runOnBalsa: ({ cluster }) => cluster.upgrade().then(awaitWatchers),
 });
 
 const nightlyBackup: Draw = () => ({
@@ -251,6 +254,7 @@ const replaceMachine: Draw = (random, { hostCount }) => {
       await cluster.balsactl('volume backup --all');
       await site.discard(dead);
       await cluster.replace(dead, await site.addHost(hostIndex));
+      if (site.servers.length === 1 && hostIndex === 0) await awaitWatchers();
 
       const restored = withClaims.filter(({ name }) => victims.some(({ metadata }) => metadata.namespace === name));
       return cluster.replicatesVolumes ? undefined : { applications: restored.map(({ name }) => name), since };

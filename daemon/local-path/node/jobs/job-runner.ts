@@ -1,11 +1,12 @@
 import type { Duplex } from 'node:stream';
+import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { within } from '../../../lib/bounded-wait.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { KeyedMutex } from '../../../lib/mutex.ts';
 import { own } from '../../../lib/own-keys.ts';
 import type { JobReply, JobRequest } from '../../rules/job.ts';
-import { operationOf } from '../../rules/operation.ts';
+import { operationOf, type VolumeOperation } from '../../rules/operation.ts';
 import { isReplicated } from '../../rules/replication/record.ts';
 import { type JobName, roleOf, ruleOf } from '../../rules/step-table.ts';
 import { isUnmade } from '../../rules/volume.ts';
@@ -23,6 +24,11 @@ interface RunningJob {
   readonly abandon: NodeJS.Timeout;
   ended: Promise<void>;
   reply: JobReply;
+}
+
+function readsUnmadeVolume(volume: PersistentVolume, { type, source }: VolumeOperation, nodeName: string): boolean {
+  const isSource = type !== 'Restore' && source.node === nodeName && source.volume === volume.metadata.name;
+  return isSource && isUnmade(volume) && !isReplicated(volume);
 }
 
 /** Runs the jobs of volume operations: for each volume, one at a time as its source and one as its target. */
@@ -99,13 +105,7 @@ export class JobRunner {
         await previous?.ended;
         signal.throwIfAborted();
         // A directory is made for the volume's first pod. If a backup or a move comes first, it gets the same.
-        if (
-          role === 'source' &&
-          operation.source.volume === request.volume &&
-          isUnmade(volume) &&
-          !isReplicated(volume)
-        )
-          await kubelet.localPaths.prepare(volume, signal);
+        if (readsUnmadeVolume(volume, operation, nodeName)) await kubelet.localPaths.prepare(volume, signal);
         const result = await this.#table[request.job as JobName]({
           ...this.#host,
           volume,
