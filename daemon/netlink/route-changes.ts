@@ -4,7 +4,7 @@ import { isNetlinkError, type Netlink, type RouteChange } from './netlink.ts';
 export const routeProtocol = 98;
 export const mainTable = 254;
 /** `RTN_*` values. */
-export const routeTypes = { unicast: 1, local: 2, throw: 9 } as const;
+export const routeTypes = { unicast: 1, local: 2, unreachable: 7, throw: 9 } as const;
 
 /** Turns the present routes into the wanted ones, new ones first. A route that fails does not hold up the others. */
 export async function applyRouteChanges(

@@ -33,7 +33,7 @@ import { restorePodLinks } from './pod-links.ts';
 import { removeNetworkPolicy } from './policy/network-policy.ts';
 import { syncThrowRoutes } from './policy-routing.ts';
 import { advertisementSysctls } from './router-advertisements.ts';
-import { removeRoutes, syncRoutes } from './routes.ts';
+import { removeRoutes, syncRoutes, syncUnreachableRoutes } from './routes.ts';
 import { createEncryption, type Encryption } from './wireguard/encryption.ts';
 import { wireguardInputsOf } from './wireguard/node-report.ts';
 import { removeWireguard } from './wireguard/wireguard.ts';
@@ -254,6 +254,7 @@ class PodNetwork implements Network {
       if (isEncrypted) this.#wireguardPeers = (await this.#encryption.syncLink(own, all, mtu)).sort();
       else this.#tunnelIndex = await syncRoutes({ netlink, own, peers, uplink, mtu });
       await syncThrowRoutes(netlink, this.#clusterPodCidrs);
+      await syncUnreachableRoutes(netlink, podCidrs);
     } catch (error) {
       failure = errorMessage(error);
       throw error;

@@ -1,6 +1,6 @@
-import { fullPrefix } from '../lib/ip.ts';
+import { fullPrefix, nthAddress } from '../lib/ip.ts';
 import type { Netlink, RouteChange } from '../netlink/netlink.ts';
-import { applyRouteChanges, mainTable, routeProtocol } from '../netlink/route-changes.ts';
+import { applyRouteChanges, mainTable, routeProtocol, routeTypes } from '../netlink/route-changes.ts';
 import { ensureDummyLink, serviceLinkName } from '../netlink/service-address.ts';
 import { applySysctls } from '../netlink/sysctls.ts';
 import { findLink, removeLink, setAddresses } from './own-links.ts';
@@ -8,6 +8,8 @@ import { type Peer, probeAddress, tunnelAddress } from './paths/peers.ts';
 import { syncVxlanLink, type VxlanOptions, vxlanName } from './vxlan-link.ts';
 
 const probeLinkName = 'balsa-probe';
+/** Any other route to the same network wins. */
+const lastResortMetric = 65_535;
 
 export interface RoutesOptions extends VxlanOptions {
   readonly peers: readonly Peer[];
@@ -43,7 +45,33 @@ export async function replaceRoutes(netlink: Netlink, wanted: readonly RouteChan
   for (const name of [vxlanName, probeLinkName]) await removeLink(netlink, name);
 }
 
-export const removeRoutes = (netlink: Netlink): Promise<void> => replaceRoutes(netlink, []);
+export async function removeRoutes(netlink: Netlink): Promise<void> {
+  await replaceRoutes(netlink, []);
+  await syncUnreachableRoutes(netlink, []);
+}
+
+/**
+ * Each pod has a route of its own. Without a further route for the node's pod CIDRs, a packet for a pod that has
+ * ended would go to the default gateway, and its sender would wait for its timeout. A proxy that learns late of a
+ * replaced pod would stall its requests. With this route the sender gets "No route to host", as from a bridge.
+ */
+export async function syncUnreachableRoutes(netlink: Netlink, podCidrs: readonly string[]): Promise<void> {
+  const routeOf = (cidr: string): RouteChange => ({
+    destination: nthAddress(cidr, 0),
+    prefixLength: Number(cidr.split('/')[1]),
+    type: routeTypes.unreachable,
+    metric: lastResortMetric,
+    scope: 0,
+    protocol: routeProtocol,
+  });
+  const present = (await netlink.routes())
+    .filter(
+      ({ table, protocol, type }) =>
+        table === mainTable && protocol === routeProtocol && type === routeTypes.unreachable,
+    )
+    .map(({ destination, prefixLength }) => `${destination}/${prefixLength}`);
+  await applyRouteChanges(netlink, present.map(routeOf), podCidrs.map(routeOf));
+}
 
 /** Holds this node's addresses in its pod CIDRs while another node is on its link. Connections from them outlive a change of route. */
 async function syncProbeLink({ netlink, peers, uplink }: RoutesOptions): Promise<void> {
@@ -64,7 +92,9 @@ function routeTo(target: string, gateway: string, index: number): RouteChange {
 
 /** Routes on the Service link are the proxy's. */
 async function applyRoutes(netlink: Netlink, wanted: readonly RouteChange[]): Promise<void> {
-  const routes = (await netlink.routes()).filter(({ table }) => table === mainTable);
+  const routes = (await netlink.routes()).filter(
+    ({ table, type }) => table === mainTable && type !== routeTypes.unreachable,
+  );
   const serviceLink = await findLink(netlink, serviceLinkName);
   const present = routes.filter((route) => route.protocol === routeProtocol && route.index !== serviceLink?.index);
   await applyRouteChanges(netlink, present, wanted);

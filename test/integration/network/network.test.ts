@@ -138,6 +138,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     },
   );
 
+  await t.test('a connection to a pod that has ended fails at once, and does not leave the node', async (t) => {
+    t.match(run('sh', '-c', 'ip route get 10.244.3.200 2>&1 || true'), 'No route to host');
+  });
+
   await t.test('a restart changes nothing', async (t) => {
     const before = configuration();
     const rules = run('nft', 'list', 'table', 'ip', 'balsa-network');
@@ -165,7 +169,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       await client.delete(nodes, { name: 'node1' });
       await client.delete(nodes, { name: 'node2' });
       await (await start()).ready;
-      t.notMatch(run('ip', 'route', 'show', 'proto', '98'), /10\.244\./);
+      t.notMatch(run('ip', 'route', 'show', 'proto', '98', 'type', 'unicast'), /10\.244\./);
     },
   );
 
