@@ -37,7 +37,7 @@ type Sums = Map<string, number>;
 function sumByCommand(stack: Stack, read: (pid: number) => number): Sums {
   const sums: Sums = new Map();
   for (const pid of systemProcesses(stack)) {
-    const command = commandOf(pid);
+    const command = commandOf(pid)?.replace('node-MainThread', 'balsad');
     if (command !== undefined) sums.set(command, (sums.get(command) ?? 0) + read(pid));
   }
   return sums;
@@ -56,9 +56,34 @@ async function diskMegabytes(stack: Stack): Promise<number> {
   return (Number(readFileSync(`/sys/dev/block/${device}/stat`, 'utf8').trim().split(/\s+/)[6]) * 512) / 1e6;
 }
 
+function cgroupOf(pid: number): string {
+  const text = procFile(pid, 'cgroup') ?? '';
+  const inV1 = /:(?:cpu,)?cpuacct:(.*)/.exec(text)?.[1];
+  return inV1 === undefined ? `/sys/fs/cgroup${/^0::(.*)/m.exec(text)?.[1]}` : `/sys/fs/cgroup/cpuacct${inV1}`;
+}
+
+function cgroupCpuSeconds(path: string): number {
+  if (path.includes('/cpuacct/')) return Number(readFileSync(`${path}/cpuacct.usage`, 'utf8')) / 1e9;
+  return Number(/^usage_usec (\d+)/.exec(readFileSync(`${path}/cpu.stat`, 'utf8'))![1]) / 1e6;
+}
+
+/** The whole machine without the applications' containers. The command of an exec probe runs in such a container. */
+function systemCpuSeconds(stack: Stack): number {
+  const { pid, namespace } = hostOf(stack);
+  const system = systemProcesses(stack);
+  const others = withDescendants([pid]).filter((one) => !system.includes(one));
+  const standIns = others.filter((one) => commandOf(one) === standIn);
+  const containers = new Set(others.map(cgroupOf).filter((path) => /kubepods.*[0-9a-f]{64}/.test(path)));
+
+  const [machine] = cgroupOf(pid).split(namespace.name);
+  const parts = [...[...containers].map(cgroupCpuSeconds), ...standIns.map(cpuSeconds)];
+  return parts.reduce((rest, seconds) => rest - seconds, cgroupCpuSeconds(`${machine}${namespace.name}`));
+}
+
 async function measureIdle(stack: Stack) {
   const read = async () => ({
     cpu: sumByCommand(stack, cpuSeconds),
+    allCpu: systemCpuSeconds(stack),
     written: sumByCommand(stack, writtenMegabytes),
     disk: await diskMegabytes(stack),
   });
@@ -73,15 +98,22 @@ async function measureIdle(stack: Stack) {
   const cpu = minus(after.cpu, before.cpu);
   const written = minus(after.written, before.written);
 
-  printHeader([`${stack.site.options.name}, by process`, 'count', 'MiB', 'CPU s', 'MB written a day']);
+  printHeader([
+    `${stack.site.options.name}, by process`,
+    'count',
+    'MiB',
+    'CPU s, with ended children',
+    'MB written a day',
+  ]);
   for (const [name, count] of sumByCommand(stack, () => 1)) {
     const values = [memory.get(name), cpu.get(name), written.get(name)! * perDay];
     printRow([name, `${count}`, ...values.map((value) => figure(value || 0))]);
   }
   return new Map([
     ['memory, MiB', total(memory)],
-    ['CPU seconds in ten idle minutes', total(cpu)],
-    ['MB written to the disk a day', (after.disk - before.disk) * perDay],
+    ['CPU seconds in ten idle minutes', after.allCpu - before.allCpu],
+    ['MB written a day', total(written) * perDay],
+    ['the same with the applications and the journal of ext4', (after.disk - before.disk) * perDay],
   ]);
 }
 

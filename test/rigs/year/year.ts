@@ -76,11 +76,10 @@ export class Year {
       log(`  FINDING: ${finding}`);
       this.findings.push(`chore ${number}, ${chore.title}: ${finding}`);
     }
-    if (findings.length > 0)
-      for (const stack of kubernetes ? [balsa, kubernetes] : [balsa]) {
-        await writeTimeline(stack, `chore-${number}`, began);
-        for (const host of stack.site.hosts) await stack.site.saveJournal(host);
-      }
+    for (const stack of kubernetes ? [balsa, kubernetes] : [balsa]) {
+      await writeTimeline(stack, `chore-${number}`, began);
+      for (const host of findings.length > 0 ? stack.site.hosts : []) await stack.site.saveJournal(host);
+    }
     return typeof ours !== 'string';
   }
 
