@@ -115,6 +115,23 @@ export class DrainReplacements {
     return why === undefined;
   }
 
+  /**
+   * Whether the pod's eviction waits for the replacements of the node's `other` pods. A pod with a local volume is down
+   * from its eviction until its node returns, so it serves for as long as the drain must wait anyway. The replacements
+   * may also need that pod to become Ready.
+   */
+  goesLast(pod: Pod, others: readonly Pod[]): boolean {
+    const hasClaim = pod.spec.volumes?.some(({ persistentVolumeClaim }) => persistentVolumeClaim) ?? false;
+    const hasTime = performance.now() - this.#startedAt < this.#spareSeconds(pod) * 1000;
+    const isAwaited = (key: string): boolean => this.#requestedAt.has(key) && !this.#givenUp.has(key);
+    return hasClaim && hasTime && others.some((other) => other !== pod && isAwaited(keyOf(other)));
+  }
+
+  /** How long the pod may stay, if its eviction is to end within the drain's timeout. */
+  #spareSeconds(pod: Pod): number {
+    return this.#seconds - (pod.spec.terminationGracePeriodSeconds ?? 0) - cleanUpSeconds;
+  }
+
   /** The ReplicaSets then remove the replacements of these pods. */
   async withdraw(left: readonly Pod[]): Promise<void> {
     for (const pod of left.filter(isPodActive))
@@ -139,9 +156,7 @@ export class DrainReplacements {
       if (now - requestedAt > creationMs) return 'was not created';
     }
 
-    // The eviction must still end within the drain's timeout.
-    const spareSeconds = this.#seconds - (pod.spec.terminationGracePeriodSeconds ?? 0) - cleanUpSeconds;
-    const seconds = Math.min(Math.max(spareSeconds, Math.ceil(this.#seconds / 3)), maxReplacementSeconds);
+    const seconds = Math.min(Math.max(this.#spareSeconds(pod), Math.ceil(this.#seconds / 3)), maxReplacementSeconds);
     return now - this.#startedAt > seconds * 1000 ? `had not taken over after ${seconds} s` : undefined;
   }
 }

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { node, pod } from '../../apimachinery/testing/objects.ts';
-import { nodes, poddisruptionbudgets, pods } from '../../apimachinery/types/resources.ts';
+import { node, pod, workload } from '../../apimachinery/testing/objects.ts';
+import { deployments, nodes, poddisruptionbudgets, pods, replicasets } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { drain } from './drain.ts';
 
@@ -74,4 +74,48 @@ t.test('a pod whose budget is deleted is evicted at once', async (t) => {
 
 t.test('a demoted primary that gets no successor is evicted in time', async (t) => {
   t.equal(await drainPrimary([demote], { seconds: 10 }), 'demote, evict web, evict primary');
+});
+
+/** Drains a database beside a web server, whose replacement takes over after `turns` turns of the drain. */
+async function drainDatabase(turns: number, seconds: number): Promise<string> {
+  const client = new FakeClient();
+  const ownedBy = (kind: string) => [{ apiVersion: 'apps/v1', kind, name: 'web', uid: kind, controller: true }];
+  const { metadata, spec } = workload('web', { replicas: 1 });
+  client.seed(nodes, node('a'));
+  client.seed(deployments, { metadata: { ...metadata, uid: 'Deployment' }, spec });
+  client.seed(replicasets, {
+    metadata: { ...metadata, uid: 'ReplicaSet', ownerReferences: ownedBy('Deployment') },
+    spec,
+  });
+  client.seed(
+    pods,
+    pod('web', { nodeName: 'a' }, { labels: { app: 'web' }, ownerReferences: ownedBy('ReplicaSet') }, ready),
+  );
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'db' } }];
+  client.seed(pods, pod('db', { nodeName: 'a', volumes, terminationGracePeriodSeconds: 100 }, {}, ready));
+
+  const history: string[] = [];
+  const list = client.list.bind(client);
+  client.list = async (resource, options) => {
+    const isCordoned = (await client.get(nodes, { name: 'a' })).spec?.unschedulable;
+    if (isCordoned && options?.fieldSelector === 'spec.nodeName=a' && turns-- === 0) {
+      history.push('replace web');
+      await client.delete(pods, { namespace: 'default', name: 'web' }, { gracePeriodSeconds: 0 });
+    }
+    return list(resource, options);
+  };
+  client.createSubresource = async (_resource, key, _subresource, eviction) => {
+    if (eviction.deleteOptions?.dryRun) return eviction;
+    history.push(`evict ${key.name}`);
+    await client.delete(pods, key, { gracePeriodSeconds: 0 });
+    return eviction;
+  };
+
+  await drain({ client, store, fastFailover: true }, { node: 'a', seconds, force: true });
+  return history.join(', ');
+}
+
+t.test('a pod with a claim serves until the other pods are replaced, if the timeout allows', async (t) => {
+  t.equal(await drainDatabase(2, 600), 'replace web, evict db');
+  t.equal(await drainDatabase(2, 100), 'evict db, replace web');
 });

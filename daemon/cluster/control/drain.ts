@@ -72,20 +72,25 @@ async function drainByReplacement(drainer: Drainer, request: DrainNodeRequest): 
   if (seconds > 0) await waitForAddresses(client);
 
   const replacements = new DrainReplacements(client, seconds);
-  const movePod = async (pod: Pod): Promise<void> => {
+  const replace = (pod: Pod): Promise<boolean> => {
     const mayEvict = async (): Promise<boolean> => {
       const answer = await requestEviction(client, pod, dryRun);
       return answer === 'granted' || (request.force && isHeldByNode(answer));
     };
-    if (await replacements.replace(pod, mayEvict)) return;
-    if (await evictPod(pod)) replacements.noteEviction(pod);
+    return replacements.replace(pod, mayEvict);
   };
   const movePods = async (found: readonly Pod[]): Promise<void> => {
     const node = await client.get(nodes, { name });
     if (node.spec?.unschedulable !== true)
       throw apiError('BadRequest', `${name} was uncordoned, so its drain has stopped`);
-    const results = await Promise.allSettled(found.map(movePod));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+
+    const unreplaced: Pod[] = [];
+    const replacing = await Promise.allSettled(found.map(async (pod) => (await replace(pod)) || unreplaced.push(pod)));
+    const due = unreplaced.filter((pod) => !replacements.goesLast(pod, found));
+    const evicting = await Promise.allSettled(
+      due.map(async (pod) => (await evictPod(pod)) && replacements.noteEviction(pod)),
+    );
+    for (const result of [...replacing, ...evicting]) if (result.status === 'rejected') throw result.reason;
   };
   try {
     const { left, causes } = await moveUntilEmpty(client, request, movePods);
