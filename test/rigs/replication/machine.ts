@@ -37,6 +37,8 @@ export interface MachineOptions {
   /** The host from which commands are sent. Default: this process, on a `Testbed`. */
   readonly client?: Namespace;
   readonly memoryMebibytes?: number;
+  /** The size of the volumes' disk. */
+  readonly diskGibibytes?: number;
 }
 
 /** Has the archive's programs. */
@@ -122,7 +124,7 @@ export class StorageMachine extends UmlMachine {
     this.#memoryMebibytes = options.memoryMebibytes ?? 1500;
     this.#volumesDisk = join(options.share, `${name}.disk`);
     mkdirSync(options.logs, { recursive: true });
-    sh(`mkfs.ext4 -q -m 0 ${this.#volumesDisk} 4G`);
+    sh(`mkfs.ext4 -q -m 0 ${this.#volumesDisk} ${options.diskGibibytes ?? 4}G`);
     writeFileSync(join(options.share, 'kick-disk-queue.pl'), diskQueueKicker);
     writeFileSync(join(options.share, `${name}.init`), init(this, options));
   }

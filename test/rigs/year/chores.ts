@@ -265,8 +265,10 @@ const replaceMachine: Draw = (random, { hostCount }) => {
 /** The clocks jump, as after a long suspend. The user then renews the kubeconfig, as the guide says. */
 const advanceCalendar = (days: number): Chore => ({
   title: `advance the calendar by ${days} days`,
+  // The nights in between had no backups.
+  trueProblems: /^component\/volume-backups\//,
   async runOnBalsa({ cluster, site }) {
-    await Promise.all(site.hosts.map((host) => site.type(host, `date --set='+${days} days'`)));
+    await site.advanceCalendar(days);
     await delay(100_000);
     await cluster.workOn(site.servers[0]!);
     return undefined;

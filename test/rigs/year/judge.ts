@@ -4,6 +4,8 @@ import { seconds } from '../../harness/applications/writes.ts';
 /** What a chore may do. By default it is harmless, so it may send no message. */
 export interface Expectations {
   readonly mayNotify?: boolean;
+  /** The IDs of the problems that an otherwise harmless chore causes. */
+  readonly trueProblems?: RegExp;
   /** No server may be left to send a message. */
   readonly silencesCluster?: boolean;
   /** The application that the user stops on purpose. */
@@ -52,8 +54,9 @@ export function judgeMessages(
   messages: readonly Message[],
   isKnown: (application: string) => boolean,
 ): string[] {
-  if (!chore.mayNotify && messages.length > 0)
-    return messages.map(({ problems }) => `a false alarm: ${problems.map(({ id }) => id).join(', ')}`);
+  const ids = messages.flatMap(({ problems }) => problems.map(({ id }) => id));
+  const unexpected = chore.mayNotify ? [] : ids.filter((id) => !chore.trueProblems?.test(id));
+  if (unexpected.length > 0) return unexpected.map((id) => `a false alarm: ${id}`);
 
   const outages = messages.filter(({ problems }) => problems.some(({ level }) => level === 'down'));
   const naming = (name: string) => outages.filter(({ text }) => text.includes(name));

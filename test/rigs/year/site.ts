@@ -20,6 +20,7 @@ export const layouts = {
 export type Layout = keyof typeof layouts;
 export type Host = SystemdHost | SystemdMachine;
 
+const diskGibibytes = 16;
 const packages = ['ca-certificates', 'iproute2', 'iptables', 'procps'];
 const umlImage = () => systemdImage(['drbd-utils', 'xfsprogs', 'socat', 'python3', 'nfs-common', 'netbase']);
 
@@ -54,6 +55,7 @@ export class Site {
   readonly hosts: Host[] = [];
   readonly #kubeconfig: string;
   #hostCount = 0;
+  #calendarDays = 0;
 
   constructor(scope: Scope, options: SiteOptions) {
     const { name, prefix, logs } = options;
@@ -89,8 +91,8 @@ export class Site {
     const { wires, share, options } = this;
     const name = `node-${++this.#hostCount}`;
     const host = options.hasOwnKernels
-      ? new SystemdMachine(name, { wires, share, logs: options.logs, memoryMebibytes: 3000 }, umlImage())
-      : new SystemdHost('bookworm', name, wires, share, { packages, directories: [share], diskGibibytes: 16 });
+      ? new SystemdMachine(name, { wires, share, logs: options.logs, memoryMebibytes: 3000, diskGibibytes }, umlImage())
+      : new SystemdHost('bookworm', name, wires, share, { packages, directories: [share], diskGibibytes });
     this.hosts[index] = host;
     await host.powerOn();
 
@@ -98,7 +100,23 @@ export class Site {
     await host.sh(`mkdir -p ${registry} /var/log/journal
       echo 'server = "http://${this.address}:${registryPort}"' > ${registry}/hosts.toml
       test -e /sbin/mount.nfs || cp ${share}/mount.nfs ${share}/nfs-client /usr/sbin`);
+    if (this.#calendarDays > 0) await this.#advanceClock(host, this.#calendarDays);
     return host;
+  }
+
+  async advanceCalendar(days: number): Promise<void> {
+    this.#calendarDays += days;
+    await Promise.all(this.hosts.map((host) => this.#advanceClock(host, days)));
+  }
+
+  /** User-mode Linux boots with this machine's time, so a service stands for the hardware clock. */
+  #advanceClock(host: Host, days: number): Promise<string> {
+    if (!this.options.hasOwnKernels) throw new Error(`${host.name} has this machine's clock`);
+    return host.sh(`date --set='+${days} days'
+      cd /etc/systemd/system
+      printf '%s\\n' [Unit] DefaultDependencies=no Before=sysinit.target [Service] Type=oneshot \\
+        'ExecStart=date --set=+${this.#calendarDays}days' > calendar.service
+      ln -sf ../calendar.service sysinit.target.wants; sync`);
   }
 
   async discard(host: Host): Promise<void> {
