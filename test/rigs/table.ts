@@ -359,10 +359,7 @@ const rows = {
   year: {
     summary: 'a real stack through a year of chores, beside Kubernetes',
     subjects: ['cluster', 'installation', 'kubelet', 'storage'],
-    fullRun: [
-      ...['one-machine', 'server-and-agents', 'three-servers'].map((layout) => [`--layout=${layout}`]),
-      ['--figures'],
-    ],
+    fullRun: ['one-machine', 'server-and-agents', 'three-servers'].map((layout) => [`--layout=${layout}`]),
     options: {
       ...{ seed, archive, only, hold, out: out('year') },
       layout: text('one-machine, server-and-agents or three-servers (default: by the seed)'),

@@ -1,4 +1,4 @@
-// Lives like a user. Thirteen real programs run on machines with systemd, and clients outside record each acknowledged
+// Lives like a user. Thirteen applications run on machines with systemd, and clients outside record each acknowledged
 // write. The seed draws the chores. Kubernetes' own programs get the same stack, and each chore that they have at the
 // same time. The cluster begins on the last release, with backups and notifications on. These are findings:
 // - an acknowledged write is lost, unless it came after the backup that was restored;
