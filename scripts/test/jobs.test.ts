@@ -11,6 +11,7 @@ const filesOf = (jobs) => jobs.flatMap((job) => job.files).sort();
 t.test('the full run has every test file, and the rigs', async (t) => {
   t.strictSame([...new Set(filesOf(jobsOf('full')))], tests);
   t.ok(jobsOf('full', 'storage').some(({ rig }) => rig?.[0] === 'volumes'));
+  t.match(jobsOf('full', 'rig chaos --servers=5'), { length: 1, 0: { rig: ['chaos', '--servers=5'] } });
 });
 
 t.test('every entry of the lists names a test', async (t) => {

@@ -29,7 +29,7 @@ export interface Job {
 
 export interface Selection {
   readonly tier: Tier;
-  /** Subjects, folders and files. Without any, the whole tier runs. A file that is named runs whatever its tier. */
+  /** Subjects, folders, files and the names of rigs' jobs. Without any, the whole tier runs. A file that is named runs whatever its tier. */
   readonly words: readonly string[];
   readonly stack?: Stack;
 }
@@ -62,9 +62,11 @@ export const jobOfRig = (rig: readonly string[]): Job => ({
 });
 
 function rigJobs(word: string | undefined): Job[] {
-  return rigs
-    .filter((rig) => word === undefined || ['rigs', rig.name, ...rig.subjects].includes(word))
-    .flatMap(({ name, fullRun }) => fullRun.map((args) => jobOfRig([name, ...args])));
+  return rigs.flatMap(({ name, subjects, fullRun }) =>
+    fullRun
+      .map((args) => jobOfRig([name, ...args]))
+      .filter((job) => word === undefined || ['rigs', name, job.name, ...subjects].includes(word)),
+  );
 }
 
 /** Returns the jobs of a selection, one for each file. `files` are the project's. Throws on a word that selects nothing. */

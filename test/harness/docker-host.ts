@@ -1,13 +1,13 @@
-// A host that runs the dockerd of the PATH, with network, mounts, processes and cgroups of its own.
+// A host that runs dockerd, with network, mounts, processes and cgroups of its own.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lacksCapSysResource } from '../../daemon/kubelet/containerd-config.ts';
-import { isInstalled } from '../../daemon/lib/program-path.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { type CommandResult, runCommand } from './commands.ts';
+import { addDockerToPath } from './docker-programs.ts';
 import { type Namespace, Switch } from './namespace.ts';
 import { destroyCgroups, inCgroups, makeCgroups, weighAsHost } from './own-cgroups.ts';
 
@@ -38,8 +38,7 @@ exec runc "$@"
 `;
 
 export async function startDockerHost(prefix: string): Promise<DockerHost> {
-  const missing = ['dockerd', 'docker', 'docker-compose', 'kubectl', 'curl'].filter((name) => !isInstalled(name));
-  if (missing.length > 0) throw new Error(`put ${missing.join(', ')} on the PATH: see docs/reference/compatibility.md`);
+  addDockerToPath();
   const directory = mkdtempSync(join(tmpdir(), 'balsa-docker-'));
   const name = `balsa-docker-${process.pid}`;
   const wires = new Switch(`balsa-sw-do-${process.pid}`, prefix);

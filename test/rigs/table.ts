@@ -147,7 +147,7 @@ const rows = {
   docker: {
     ...otherRuntime,
     summary: 'the kubelet on Docker',
-    needs: ['dockerd', 'docker', 'cri-dockerd'],
+    needs: ['cri-dockerd'],
     packages: ['skopeo'],
   },
   e2e: {

@@ -10,6 +10,7 @@ import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { runTestProcess } from '../../../scripts/test/test-process.ts';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
 import { versionOf } from '../../bench/common/processes.ts';
+import { addDockerToPath } from '../../harness/docker-programs.ts';
 import { otherRuntimes } from '../../harness/other-runtime.ts';
 import { optionsOf, refuse } from '../program.ts';
 import { leftOutOn } from './left-out.ts';
@@ -20,6 +21,7 @@ const options = optionsOf(runtime);
 const [parts = '', ...only] = options.words;
 const { programs } = otherRuntimes[runtime]!;
 if (!existsSync(join(projectRoot, 'dist/balsad.js'))) refuse('run npm run build first');
+if (runtime === 'docker') addDockerToPath();
 
 const cgroups = options.systemd ? 'cgroup2-systemd' : `cgroup${hasCgroup2() ? 2 : 1}`;
 const stack = `${runtime}-${versionOf(programs[0]!)}-runc-${versionOf('runc')}-${cgroups}`;

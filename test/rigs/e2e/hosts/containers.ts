@@ -1,4 +1,4 @@
-// The container image, under the dockerd of the PATH.
+// The container image, under Docker.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
