@@ -47,7 +47,7 @@ export interface Problem {
   readonly mayFollowLostNode?: boolean | undefined;
   /**
    * Work on a cordoned node explains it, so it is sent only if that takes long. `reboot`: only redundancy is lost.
-   * `switch`: a volume's writes wait for a moment.
+   * `switch`: a volume's writes wait for a moment, or its primary is about to move.
    */
   readonly planned?: 'reboot' | 'switch' | undefined;
   /** It lasts until a user decides, so it is sent at once, and again if `next` changes. */

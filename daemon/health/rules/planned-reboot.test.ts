@@ -36,6 +36,12 @@ t.test('a volume whose writes wait is in a switch if one of its nodes is cordone
   t.equal(await plannedOf(volume, node('a', 'True'), node('b', 'True')), undefined);
 });
 
+t.test("the primary's cordon excuses a broken link only for as long as a switch takes", async (t) => {
+  const volume = reportedVolume({ a: 'Current', b: 'Outdated' });
+  t.equal(await plannedOf(volume, node('a', 'True', true), node('b', 'True')), 'switch');
+  t.equal(await plannedOf(volume, node('a', 'True'), node('b', 'True', true)), 'reboot');
+});
+
 t.test("a cordon does not excuse the failure of the standby's disk", async (t) => {
   for (const report of [deviceWith({ disk: 'Diskless' }), { isDiskHung: true }, { isStalled: true }]) {
     const volume = reportedVolume({ a: 'Current', b: 'Outdated' }, { b: report });

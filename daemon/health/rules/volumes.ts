@@ -51,7 +51,7 @@ export function volumeProblem(
 /** A cordon explains neither a disk that fails, nor the loss of another node. */
 function plannedWorkOn(volume: PersistentVolume, health: ReplicationHealth, facts: ObjectFacts): Problem['planned'] {
   const nodeNamed = (name: string): Node | undefined => facts.get(nodes, undefined, name);
-  const isCordoned = ({ node }: ObservedCopy): boolean => nodeNamed(node)?.spec?.unschedulable === true;
+  const isCordoned = ({ node }: Pick<ObservedCopy, 'node'>): boolean => nodeNamed(node)?.spec?.unschedulable === true;
   const isFaulty = (copy: ObservedCopy): boolean =>
     copy.obstacle === 'DiskFailed' ||
     copy.report.isStalled === true ||
@@ -60,7 +60,9 @@ function plannedWorkOn(volume: PersistentVolume, health: ReplicationHealth, fact
   if (health.needsDecision || copies.length < 2 || !copies.some(isCordoned) || copies.some(isFaulty)) return undefined;
 
   if (health.state === 'Paused') return 'switch';
-  return health.state === 'Degraded' ? 'reboot' : undefined;
+  if (health.state !== 'Degraded') return undefined;
+  const standby = health.copies.find(({ role }) => role === 'Standby');
+  return standby !== undefined && isCordoned(standby) ? 'reboot' : 'switch';
 }
 
 /** A lost node's message stands only for a volume that goes on without a user. */
