@@ -214,10 +214,10 @@ export async function* removeNode(
         : 'it is no longer a member of the store',
     );
   }
-  // Read anew, because the node may have returned. The pods of a node that is only not Ready may still run.
-  const lastSeen = await nodeObject(client, name);
   await revoke(client, name);
   yield done('its certificates are refused');
+  // Read anew, because the node may have returned. The pods of a node that is only not Ready may still run.
+  const lastSeen = await nodeObject(client, name);
   await pollUntil(async (index) => index === checks || (await nodeObject(client, name)) === undefined, {
     intervalMs: 200,
     onPending: () => unlessNotFound(retryOnSlowStore(() => client.delete(nodes, { name }))),
