@@ -1,8 +1,8 @@
 // What a release must pass beside CI. The rotation's oldest jobs fill the rest of the gate's time.
 import { type Job, jobOfFile, jobOfRig } from './jobs.ts';
 
-/** The gate may take 90 minutes. A job's time varies, and a failed test runs again. */
-export const gateMinutes = 80;
+/** The gate may take 90 minutes. Its plan is shorter, because a job's time varies. */
+export const gateLimit = { seconds: 80 * 60, stopAtSeconds: 88 * 60 };
 
 export const gateJobs = (seed: number): Job[] => [
   // The layout with three servers takes over an hour on user-mode Linux, so it is left to the rotation.

@@ -9,7 +9,7 @@ import { projectFiles, projectRoot } from '../lib/project-files.ts';
 import { say, setup } from '../setup.mjs';
 import { findSourceCommit } from '../source-commit.ts';
 import { recordCost } from './costs.ts';
-import { gateJobs, gateMinutes } from './gate.ts';
+import { gateJobs, gateLimit } from './gate.ts';
 import { inBatches, type Job, selectJobs } from './jobs.ts';
 import { prepareLaunch } from './launch.ts';
 import { missingFor } from './outside-programs.ts';
@@ -76,9 +76,9 @@ function plan(): Pick<Run, 'timeLimit'> & { jobs: Job[]; notRun: string[] } {
     .filter((job) => !canRun(job))
     .map((job) => `not run: ${job.name} lacks ${missingFor(job).join(', ')}`);
 
-  const seconds = 60 * (options.gate ? gateMinutes : (options.minutes ?? Number.POSITIVE_INFINITY));
-  const timeLimit = { seconds, required: required.filter(canRun) };
-  return { jobs: rotation.fill(timeLimit.required, others.filter(canRun), seconds, cores), notRun, timeLimit };
+  const limit = options.gate ? gateLimit : { seconds: 60 * (options.minutes ?? Number.POSITIVE_INFINITY) };
+  const timeLimit = { ...limit, required: required.filter(canRun) };
+  return { jobs: rotation.fill(timeLimit.required, others.filter(canRun), limit.seconds, cores), notRun, timeLimit };
 }
 
 /** Returns the function that writes down a job's pass. */

@@ -71,3 +71,10 @@ t.test('a required job comes first, and one that no longer fits the time is list
   t.equal(code, 0);
   t.match(output, /ok +year.*ok +short.*== summary\nnot run: long does not fit.*\n2 passed, 0 failed$/s);
 });
+
+t.test('a job that takes far longer than its cost is stopped, and does not count as passed', async (t) => {
+  const costOf = () => ({ cpuSeconds: 0, seconds: 1 });
+  const more = (jobs) => ({ costOf, timeLimit: { seconds: 1000, stopAtSeconds: 1, required: [jobs[0]] } });
+  const { output } = await run(t, { year: `sleep 2; ${pass}`, long: `sleep 200; ${pass}` }, more);
+  t.match(output, /ok +year.*== summary\nnot run: long was stopped.*\n1 passed, 0 failed$/s);
+});

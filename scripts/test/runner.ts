@@ -10,6 +10,15 @@ import { coresOf, runQueue } from './queue.ts';
 import { type Result, runJob } from './run-job.ts';
 import { type Tier, tiers } from './tiers.ts';
 
+export interface TimeLimit {
+  /** These jobs come first, and always run to their end. */
+  readonly required: readonly Job[];
+  /** Any other job starts only if its cost fits into the rest of this time. */
+  readonly seconds: number;
+  /** If it still runs at this time, it is stopped. */
+  readonly stopAtSeconds?: number;
+}
+
 export interface Run {
   readonly tier: Tier;
   readonly jobs: readonly Job[];
@@ -20,8 +29,7 @@ export interface Run {
   readonly onPass?: (result: Result) => void;
   /** A line for each job that cannot run here. */
   readonly notRun?: readonly string[];
-  /** The `required` jobs come first. Any other job starts only if its cost fits into the rest of these `seconds`. */
-  readonly timeLimit?: { readonly seconds: number; readonly required: readonly Job[] };
+  readonly timeLimit?: TimeLimit;
   /** How many cores the queue fills. Default: three quarters of the machine's. */
   readonly cores?: number;
 }
@@ -68,7 +76,7 @@ export async function runTests(run: Run): Promise<number> {
     seed,
     cores = defaultCores,
     costOf = ({ name }) => recordedCost(name),
-    timeLimit: { seconds: limitSeconds, required } = { seconds: Number.POSITIVE_INFINITY, required: [] },
+    timeLimit: { seconds: limitSeconds, required, stopAtSeconds } = { seconds: Number.POSITIVE_INFINITY, required: [] },
   } = run;
   const notRun = [...(run.notRun ?? [])];
   const results: Result[] = [];
@@ -83,6 +91,9 @@ export async function runTests(run: Run): Promise<number> {
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupt.abort());
 
   const start = performance.now();
+  const timeout = stopAtSeconds === undefined ? [] : [AbortSignal.timeout(1000 * stopAtSeconds)];
+  const signalOfOthers = AbortSignal.any([signal, ...timeout]);
+  setMaxListeners(0, signalOfOthers);
   let hasQuickFailed = false;
   const coresOfJob = (job: Job): number => coresOf(job, costOf(job));
   const others = jobs.filter((job) => !required.includes(job));
@@ -93,8 +104,12 @@ export async function runTests(run: Run): Promise<number> {
       return;
     }
 
-    const result = await runJob(job, launch, evidence, signal);
-    if (signal.aborted) return;
+    const jobSignal = required.includes(job) ? signal : signalOfOthers;
+    const result = await runJob(job, launch, evidence, jobSignal);
+    if (jobSignal.aborted) {
+      notRun.push(`not run: ${job.name} was stopped, because the time was over`);
+      return;
+    }
 
     hasQuickFailed ||= job.tier === 'quick' && result.failed > 0;
     results.push(result);
@@ -109,7 +124,7 @@ export async function runTests(run: Run): Promise<number> {
     const job = jobs.find(({ name }) => name === failure.name)!;
     report.push(`${lineOf(failure)} with BALSA_TEST_SEED=${seed}`, ...failure.details);
     const wasAlone = job.isOnline || (jobs.length === 1 && job.files.length <= 1);
-    if (wasAlone || index >= mostRepeats || signal.aborted) continue;
+    if (wasAlone || index >= mostRepeats || signal.aborted || timeout[0]?.aborted) continue;
     report.push(...(await repeatAlone(failure, job, (job) => runJob(job, launch, join(evidence, 'alone'), signal))));
   }
   if (signal.aborted) return 130;
