@@ -10,8 +10,8 @@ export interface Netlink {
   /** The table's handle (it changes when somebody deletes and creates the table again); null: there is no such table. */
   nftablesTable(family: NftablesFamily, table: string): Promise<number | null>;
   nftablesElements(family: NftablesFamily, table: string, set: string): Promise<NftablesElements>;
-  /** `protocol`: IP protocol number. */
-  conntrackList(family: 'ip' | 'ip6', protocol: number): Promise<ConntrackEntry[]>;
+  /** `protocol`: IP protocol number. With `tcpState`, only the connections in that state. */
+  conntrackList(family: 'ip' | 'ip6', protocol: number, tcpState?: number): Promise<ConntrackEntry[]>;
   /** `originals`: the original direction of each connection to forget. Returns how many were still there. */
   conntrackDelete(originals: readonly ConntrackTuple[]): Promise<number>;
   /** All virtual services with their destinations; null: this kernel has no IPVS. */

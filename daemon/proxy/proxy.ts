@@ -42,12 +42,7 @@ import { ServiceRoutes } from './service-routes.ts';
 import { internalEndpoints, type RuleBackend, type ServiceRules } from './service-rules.ts';
 import { ServiceTable } from './service-table.ts';
 import { forgetStaleConnections } from './stale-connections.ts';
-
-/**
- * After a boot, the EndpointSlices still name the pods' addresses from before, and a connection to one of those hangs.
- * Later a pod leaves its slices before it ends, and listing a busy node's TCP connections would delay each sync.
- */
-const bootMs = 120_000;
+import { UnansweredConnections } from './unanswered-connections.ts';
 
 export interface ProxyOptions extends NodePortOptions {
   readonly client: ApiClient;
@@ -148,7 +143,7 @@ class ServiceProxy implements Proxy {
   #metricsServer: Awaited<ReturnType<typeof listenForMetrics>>;
   #excludeMetrics: (() => void) | undefined;
   #started: Promise<void> | undefined;
-  readonly #startedAt = performance.now();
+  readonly #unanswered: UnansweredConnections;
   #programmed: ServiceRules = { ports: new Map() };
   /** The times of the endpoint changes that are not programmed yet. */
   #triggers: number[] = [];
@@ -177,6 +172,7 @@ class ServiceProxy implements Proxy {
     this.#routes = new ServiceRoutes(netlink, nodeIps);
     this.#healthChecks = new HealthCheckServers(logger, this.#health, options);
     this.#table = createServiceTable(options);
+    this.#unanswered = new UnansweredConnections(netlink, nodeIps, logger);
     this.#verifyIntervalMs = maxInterval;
     this.#loop = new SyncLoop({ sync: () => this.#sync(), failure, minInterval, maxInterval, logger });
     this.#watch = watchKernel({
@@ -235,6 +231,7 @@ class ServiceProxy implements Proxy {
     if (this.#options.informers === undefined) await this.#informers.stop();
     await this.#started;
     await this.#loop.stop();
+    await this.#unanswered.stop();
     await this.#nodeBalancer?.stop();
     this.#healthChecks.stop();
     this.#metricsServer?.close();
@@ -311,11 +308,11 @@ class ServiceProxy implements Proxy {
     if (this.#backend.poll !== undefined && applied.added + applied.removed > 0) this.#watch.wrote();
     // UDP flows that began while the rules were lost would stay untranslated.
     const before = lost ? { ports: new Map() } : this.#programmed;
-    const protocols = performance.now() - this.#startedAt < bootMs ? (['UDP', 'TCP'] as const) : (['UDP'] as const);
-    const forgotten = await forgetStaleConnections(this.#netlink, before, desired, nodeIps, protocols);
+    const forgotten = await forgetStaleConnections(this.#netlink, before, desired, nodeIps);
     for (const [family, count] of forgotten) {
       this.#metrics.cleanedConntrackEntries.inc({ ip_family: family === 'ip' ? 'IPv4' : 'IPv6' }, count);
     }
+    if (applied.added + applied.removed > 0) this.#unanswered.requestSweep(desired);
     await this.#failover?.afterSync(desired, verify);
     this.#programmed = desired;
     this.#healthChecks.sync(this.#table.healthChecks());

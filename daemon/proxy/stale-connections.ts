@@ -1,58 +1,52 @@
 import type { IpFamily } from '../netlink/ip-families.ts';
 import type { ConntrackEntry, ConntrackTuple, Netlink } from '../netlink/netlink.ts';
 import { protocolNumbers } from '../netlink/protocols.ts';
-import { isOpening } from './failover/stuck-connections.ts';
 import type { ServicePortRule, ServiceRules } from './service-rules.ts';
 
-/** Which connections can be given another endpoint by the removal of their conntrack entry. */
-const isMovable = {
-  // UDP has no end of a connection: a client that keeps sending from one port stays with an endpoint that is gone, or
-  // with the untranslated address of a Service that had no endpoints.
-  UDP: (): boolean => true,
-  // A retransmitted SYN would go to the same endpoint, until the client gives up.
-  TCP: isOpening,
-} satisfies Record<string, (connection: ConntrackEntry) => boolean>;
-
-export type MovableProtocol = keyof typeof isMovable;
-
-/** Forgets the connections that lead elsewhere than the rules that changed. Returns how many. */
+/**
+ * UDP has no end of a connection: a client that keeps sending from one port stays with an endpoint that is gone, or with
+ * the untranslated address of a Service that had no endpoints. Forgets such connections of the rules that changed.
+ * Returns how many.
+ */
 export async function forgetStaleConnections(
   netlink: Netlink,
   before: ServiceRules,
   desired: ServiceRules,
   nodeIps: readonly string[],
-  protocols: readonly MovableProtocol[],
 ): Promise<Map<IpFamily, number>> {
   const allChanged = [...changedRules(before, desired), ...changedRules(desired, before)];
   const removed = new Map<IpFamily, number>();
-  for (const family of ['ip', 'ip6'] as const)
-    for (const protocol of protocols) {
-      const isOfKind = (rule: ServicePortRule): boolean => rule.protocol === protocol && rule.family === family;
-      const changed = allChanged.filter(isOfKind);
-      if (changed.length === 0) continue;
+  for (const family of ['ip', 'ip6'] as const) {
+    const isOfKind = (rule: ServicePortRule): boolean => rule.protocol === 'UDP' && rule.family === family;
+    const changed = allChanged.filter(isOfKind);
+    if (changed.length === 0) continue;
 
-      const targets = allowedTargets(changed, [...desired.ports.values()].filter(isOfKind));
-      const own = new Set([...nodeIps, ...(await netlink.addresses()).map(({ address }) => address)]);
-      const connections = await netlink.conntrackList(family, protocolNumbers[protocol]);
-      const stale = staleAmong(connections.filter(isMovable[protocol]), targets, own);
-      if (stale.length > 0) removed.set(family, (removed.get(family) ?? 0) + (await netlink.conntrackDelete(stale)));
-    }
+    const targets = allowedTargets(changed, [...desired.ports.values()].filter(isOfKind));
+    const own = await ownAddresses(netlink, nodeIps);
+    const stale = staleAmong(await netlink.conntrackList(family, protocolNumbers.UDP), targets, own);
+    if (stale.length > 0) removed.set(family, await netlink.conntrackDelete(stale));
+  }
   return removed;
+}
+
+export async function ownAddresses(netlink: Netlink, nodeIps: readonly string[]): Promise<Set<string>> {
+  return new Set([...nodeIps, ...(await netlink.addresses()).map(({ address }) => address)]);
 }
 
 function* changedRules(rules: ServiceRules, others: ServiceRules): Generator<ServicePortRule> {
   for (const rule of rules.ports.values()) if (others.ports.get(rule.key) !== rule) yield rule;
 }
 
-function staleAmong(
+/** Returns the connections to one of `targets` that lead to none of its endpoints. */
+export function staleAmong(
   connections: readonly ConntrackEntry[],
   targets: ReadonlyMap<string, ReadonlySet<string>>,
-  ownAddresses: ReadonlySet<string>,
+  own: ReadonlySet<string>,
 ): ConntrackTuple[] {
   return connections.flatMap(({ original, reply }) => {
     const allowed =
       targets.get(frontend(original.destination, original.destinationPort)) ??
-      (ownAddresses.has(original.destination) || original.destination.startsWith('127.')
+      (own.has(original.destination) || original.destination.startsWith('127.')
         ? targets.get(frontend('', original.destinationPort))
         : undefined);
     // The reply comes from the endpoint.
@@ -61,7 +55,7 @@ function staleAmong(
 }
 
 /** For each address and port that a changed rule serves or served: the endpoints it now leads to, none if it is gone. */
-function allowedTargets(
+export function allowedTargets(
   changed: readonly ServicePortRule[],
   desired: readonly ServicePortRule[],
 ): Map<string, Set<string>> {

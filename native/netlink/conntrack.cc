@@ -77,10 +77,11 @@ Napi::Object ToObject(Napi::Env env, const Tuple& tuple) {
 
 uint8_t FamilyOf(const Napi::Value& value) { return value.ToString().Utf8Value() == "ip6" ? AF_INET6 : AF_INET; }
 
-// conntrackList(family: 'ip' | 'ip6', protocol: number): Promise<{original, reply, tcpState}[]>
+// conntrackList(family: 'ip' | 'ip6', protocol: number, tcpState?: number): Promise<{original, reply, tcpState}[]>
 Napi::Value List(const Napi::CallbackInfo& info) {
   const uint8_t family = FamilyOf(info[0]);
   const auto protocol = static_cast<uint8_t>(info[1].ToNumber().Uint32Value());
+  const int wanted_state = info[2].IsNumber() ? info[2].ToNumber().Int32Value() : -1;
   auto connections = std::make_shared<std::vector<Connection>>();
   return RunAsync(
       info.Env(),
@@ -98,11 +99,12 @@ Napi::Value List(const Napi::CallbackInfo& info) {
           const AttributeList fields = AttributesOf(message, sizeof(nfgenmsg));
           Connection connection;
           connection.family = family;
+          const AttributeList tcp(AttributeList(fields.Find(CTA_PROTOINFO)).Find(CTA_PROTOINFO_TCP));
+          connection.tcp_state = tcp.Find(CTA_PROTOINFO_TCP_STATE).As<uint8_t>();
+          if (wanted_state >= 0 && connection.tcp_state != wanted_state) return;
           connection.original = ReadTuple(family, fields.Find(CTA_TUPLE_ORIG));
           if (connection.original.protocol != protocol) return;
           connection.reply = ReadTuple(family, fields.Find(CTA_TUPLE_REPLY));
-          const AttributeList tcp(AttributeList(fields.Find(CTA_PROTOINFO)).Find(CTA_PROTOINFO_TCP));
-          connection.tcp_state = tcp.Find(CTA_PROTOINFO_TCP_STATE).As<uint8_t>();
           connections->push_back(std::move(connection));
         });
         // Connections come and go all the time: what was seen is what the caller wants.

@@ -10,15 +10,11 @@ import { provokeAck, resetRuleLifetimeMs, writeResetTable } from './tcp-resets.t
 export type SilenceOf = (connection: ConntrackEntry) => Silence | undefined;
 
 /** In the states from `established` to `lastAck`, a client may still wait for its server. */
-const tcpStates = { synSent: 1, established: 3, lastAck: 6 } as const;
+export const tcpStates = { synSent: 1, established: 3, lastAck: 6 } as const;
 /** A packet may be lost, and kernels limit their challenge ACKs. So the first sweeps follow each other closely. */
 const quickSweeps = 8;
 
 export const isTranslated = ({ original, reply }: ConntrackEntry): boolean => original.destination !== reply.source;
-
-/** Its SYN was sent on to an endpoint, which has not answered. */
-export const isOpening = (connection: ConntrackEntry): boolean =>
-  connection.tcpState === tcpStates.synSent && isTranslated(connection);
 
 /** Frees the clients of TCP connections that lead through this node to an unreachable one. It works alike in all proxy modes. */
 export class StuckConnections {
@@ -64,7 +60,9 @@ export class StuckConnections {
       const silenceOf = readVerdicts();
 
       // Without its conntrack entry, a retransmitted SYN is given an endpoint anew.
-      const opening = connections.filter((one) => isOpening(one) && silenceOf(one));
+      const opening = connections.filter(
+        (one) => one.tcpState === tcpStates.synSent && isTranslated(one) && silenceOf(one),
+      );
       await this.#netlink.conntrackDelete(opening.map(({ original }) => original));
 
       const open = connections.filter(

@@ -1,5 +1,6 @@
 import type { Test } from 'tap';
 import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
+import { createLogger } from '../../../../daemon/lib/logger.ts';
 import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
 import type { Netlink } from '../../../../daemon/netlink/netlink.ts';
 import { MasqueradeTable, removeMasquerade } from '../../../../daemon/network/masquerade.ts';
@@ -7,6 +8,7 @@ import { policyRules } from '../../../../daemon/network/policy/policy-rules.ts';
 import { PolicyTable } from '../../../../daemon/network/policy/policy-table.ts';
 import type { RuleBackend, ServiceRules } from '../../../../daemon/proxy/service-rules.ts';
 import { forgetStaleConnections } from '../../../../daemon/proxy/stale-connections.ts';
+import { UnansweredConnections } from '../../../../daemon/proxy/unanswered-connections.ts';
 import { rulesOf, type ServiceFixture } from './fixtures.ts';
 import { Agent, enoughToMeetAll, Lab, nodeIp, outsideIp, podCidr, run } from './lab.ts';
 
@@ -37,7 +39,7 @@ export async function proxyContract(
   const apply = async (...fixtures: ServiceFixture[]) => {
     const desired = rulesOf(...fixtures);
     const applied = await backend.sync(desired);
-    await forgetStaleConnections(netlink, written, desired, [nodeIp], ['UDP', 'TCP']);
+    await forgetStaleConnections(netlink, written, desired, [nodeIp]);
     written = desired;
     return applied;
   };
@@ -58,6 +60,9 @@ export async function proxyContract(
         (await netlink.conntrackList('ip', 6)).some((one) => one.reply.source === Lab.podIp(99));
       await eventually('the SYN is sent', isSent);
       await apply({ ...web, pods: [0] });
+      const unanswered = new UnansweredConnections(netlink, [nodeIp], createLogger('proxy'));
+      t.teardown(() => unanswered.stop());
+      unanswered.requestSweep(written);
       t.has(await reply, { name: 'pod0' });
     });
 
