@@ -158,7 +158,7 @@ const rows = {
     words: '<part>',
     options: {
       out: out('e2e'),
-      mirror: text("the URL of a mirror of Kubernetes' registry"),
+      mirror: text("the URL of a mirror of Kubernetes' registry (default: BALSA_E2E_MIRROR, or else none)"),
       focus: text('a pattern of the tests to run'),
       skip: text('a pattern of the tests to leave out'),
       procs: positive('tests at once', 8),

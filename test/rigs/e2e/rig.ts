@@ -58,7 +58,8 @@ try {
   rmSync(report, { force: true });
   const createHosts = { namespaces: namespaceHosts, containers: containerHosts, debian: debianHosts, drbd: drbdHosts };
   const hosts = await createHosts[part.hosts ?? 'namespaces'](scope, scratch, options.build);
-  const mirror = relayRegistry(scope, scratch, hosts.client, options.mirror ?? 'https://registry.k8s.io');
+  const registry = options.mirror ?? process.env['BALSA_E2E_MIRROR'] ?? 'https://registry.k8s.io';
+  const mirror = relayRegistry(scope, scratch, hosts.client, registry);
   writeFileSync(kubeconfig, await startNodesOfPart(scope, hosts, part, mirror, out));
   console.log(`the suite logs to ${join(out, 'e2e.log')}`);
   console.log(
