@@ -5,7 +5,7 @@ import { type Job, jobOfFile, jobOfRig } from './jobs.ts';
 export const gateLimit = { seconds: 80 * 60, stopAtSeconds: 88 * 60 };
 
 export const gateJobs = (seed: number): Job[] => [
-  // The layout with three servers takes over an hour on user-mode Linux, so it is left to the rotation.
+  // The layout with three servers takes longer, so it is left to the rotation.
   jobOfRig(['year', `--layout=${seed % 2 === 0 ? 'one-machine' : 'server-and-agents'}`]),
   jobOfFile('test/stacks/upgrade.test.ts'),
   jobOfRig(['e2e', 'conformance-parallel']),

@@ -363,7 +363,8 @@ const rows = {
   year: {
     summary: 'a real stack through a year of chores, beside Kubernetes',
     subjects: ['cluster', 'installation', 'kubelet', 'storage'],
-    fullRun: ['one-machine', 'server-and-agents', 'three-servers'].map((layout) => [`--layout=${layout}`]),
+    // Three kernels of their own starve on two cores. The rig `replication` has three servers with replicated volumes.
+    fullRun: [['--layout=one-machine'], ['--layout=server-and-agents'], ['--layout=three-servers', '--one-kernel']],
     options: {
       ...{ seed, archive, only, hold, out: out('year') },
       layout: text('one-machine, server-and-agents or three-servers (default: by the seed)'),
