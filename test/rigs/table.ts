@@ -197,7 +197,7 @@ const rows = {
   hosts: {
     summary: "a cluster's life on imitations of Ubuntu, RHEL and Raspberry Pi OS",
     subjects: ['installation'],
-    fullRun: [[]],
+    fullRun: ['ubuntu', 'rhel', 'raspberry-pi'].map((row) => [`--only=${row}`]),
     options: {
       ...{ archive, only, hold, out: out('hosts') },
       'selinux-policy': path("a directory with another policy's etc/selinux, such as Fedora's"),
