@@ -1,8 +1,7 @@
-import { chmodSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { measureSync } from './host-facts.ts';
-
-const nobody = 65534;
 
 t.test('the measurement of a disk leaves no file', async (t) => {
   const directory = t.testdir();
@@ -10,17 +9,8 @@ t.test('the measurement of a disk leaves no file', async (t) => {
   t.same(readdirSync(directory), []);
 });
 
-t.test('a data directory that is closed to the user is a finding, not an error', async (t) => {
-  const directory = t.testdir();
-  const isRoot = process.getuid?.() === 0;
-  chmodSync(directory, 0);
-  if (isRoot) process.seteuid?.(nobody);
-  let times: unknown;
-  try {
-    times = measureSync(directory, 2);
-  } finally {
-    if (isRoot) process.seteuid?.(0);
-    chmodSync(directory, 0o700);
-  }
-  t.equal(times, undefined);
+// A directory's mode does not stop root, and Debian 13's Node.js cannot change its user.
+t.test('a data directory that cannot be entered is a finding, not an error', async (t) => {
+  const directory = t.testdir({ loop: t.fixture('symlink', 'loop'), file: '' });
+  for (const name of ['loop', 'file']) t.equal(measureSync(join(directory, name), 2), undefined, name);
 });
