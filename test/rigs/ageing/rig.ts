@@ -1,7 +1,7 @@
 // In each round, every activity creates, uses and deletes something on a real server and agent. Stored keys, processes,
 // mounts, kernel rules, files and metric series must then return to their baseline: FOUND names what grew. The caches
-// are small, so that they fill within a few rounds. A reader must judge whether the printed heaps are flat.
-// All this is routine work, so a notification is a finding too.
+// are small, so that they fill within a few rounds. No owner in a heap may keep gaining objects. A run takes eight
+// rounds at least. All this is routine work, so a notification is a finding too.
 import { cpSync } from 'node:fs';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
 import { choose, finish, log, optionsOf } from '../program.ts';
@@ -9,6 +9,7 @@ import { Random } from '../simulation/random.ts';
 import { Baseline } from './baseline.ts';
 import { type Cluster, startProbedNodes } from './cluster.ts';
 import { describeGains, heapCensus, memoryBytes } from './heap.ts';
+import { type CensusAfterRound, findLeaks, intervalsToJudge } from './leaks.ts';
 import { activities, runRound } from './round.ts';
 import { pullClientsCable } from './vanished-client.ts';
 
@@ -37,18 +38,25 @@ const rest = (cluster: Cluster): Promise<void> =>
 
 const threadsOf = { server: ['raft', 'main'], agent: ['main'] } as const;
 
-/** Returns a function that logs what the heaps have gained. A cache that is still filling looks like a leak, so a reader must judge. */
-async function followHeaps({ hosts }: Cluster): Promise<(rounds: number) => Promise<void>> {
-  const heaps = hosts.flatMap((host) => threadsOf[host.role].map((thread) => ({ ...host, thread })));
-  const last = [];
-  for (const { node, thread } of heaps) last.push(await heapCensus(node, thread));
-  return async (rounds) => {
-    for (const [i, { role, node, thread }] of heaps.entries()) {
-      const census = await heapCensus(node, thread);
-      for (const gain of describeGains(last[i], census, rounds).slice(0, 40))
-        log(`in ${rounds} rounds, objects in the ${role}'s ${thread} thread of ${gain}`);
-      last[i] = census;
+/** Returns a function that takes a census of each heap, and logs its gains. That function returns the leaks so far. */
+function followHeaps({ hosts }: Cluster): (round: number) => Promise<string[]> {
+  const heaps = hosts.flatMap((host) =>
+    threadsOf[host.role].map((thread) => ({ ...host, thread, history: [] as CensusAfterRound[] })),
+  );
+  return async (round) => {
+    const leaks: string[] = [];
+    for (const { role, node, thread, history } of heaps) {
+      const objects = `objects in the ${role}'s ${thread} thread`;
+      const [last, census] = [history.at(-1), await heapCensus(node, thread)];
+      history.push({ round, census });
+      if (last === undefined) continue;
+
+      const rounds = round - last.round;
+      for (const gain of describeGains(last.census, census, rounds).slice(0, 40))
+        log(`in ${rounds} rounds, ${objects} of ${gain}`);
+      leaks.push(...findLeaks(history).map((leak) => `ever more ${objects} of ${leak}`));
     }
+    return leaks;
   };
 }
 
@@ -66,8 +74,8 @@ async function age(cluster: Cluster): Promise<void> {
   await baseline.take();
   const end = Date.now() + options.minutes * 60_000;
   let round = 0;
-  /** Runs two rounds at least, and returns how many. */
-  const runRounds = async (count: number): Promise<number> => {
+  /** Runs two rounds at least. */
+  const runRounds = async (count: number): Promise<void> => {
     const from = round;
     while (round < from + 2 || (round < from + count && Date.now() < end)) {
       report(await runRound(cluster, ++round, names, random));
@@ -77,12 +85,14 @@ async function age(cluster: Cluster): Promise<void> {
       log(`round ${round}: ${await describeMemory(cluster)}`);
     }
     await rest(cluster);
-    return round - from;
   };
-  await runRounds(2);
-  const logGains = await followHeaps(cluster);
-  do await logGains(await runRounds(round));
-  while (Date.now() < end);
+  const takeCensus = followHeaps(cluster);
+  let leaks: string[] = [];
+  for (let interval = 0; interval <= intervalsToJudge || Date.now() < end; interval++) {
+    await runRounds(round);
+    leaks = await takeCensus(round);
+  }
+  report(leaks);
 }
 
 await withCleanUp(async (scope) => {

@@ -51,8 +51,10 @@ async function signalShims(turn: Turn, signal: NodeJS.Signals, reason: string): 
       const { pid, shim } = before[index];
       assert.ok(!isRunning(pid) && !isRunning(shim), `the old process or shim of ${name} still runs`);
       assert.equal(await kubectl('exec', name, '--', 'cat', '/data/journal'), journal);
-      const events = await kubectl('get', 'events', `--field-selector=involvedObject.name=${name},reason=${reason}`);
-      assert.match(events, new RegExp(`process ${shim}\\b`));
+      // A kubelet writes its events one by one, so they lag on a busy machine.
+      const selector = `--field-selector=involvedObject.name=${name},reason=${reason}`;
+      const namesShim = async () => new RegExp(`process ${shim}\\b`).test(await kubectl('get', 'events', selector));
+      await eventually(`the event ${reason} of ${name}`, namesShim, restartTimeoutMs, 1000);
     }
   } finally {
     // The harness does not find a process that has outlived its shim.
