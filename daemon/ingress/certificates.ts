@@ -8,6 +8,9 @@ import { type HostOwners, wildcardOf } from './host-owners.ts';
 
 export const wwwTwin = (host: string): string => (host.startsWith('www.') ? host.slice(4) : `www.${host}`);
 
+const isCovered = (host: string, names: readonly string[]): boolean =>
+  names.includes(host) || names.includes(wildcardOf(host));
+
 /** The certificate of `--ingress-default-certificate`, whose Secret is `key`. Its events go to the class that publishes the setting. */
 export function defaultCertificate(
   key: string | undefined,
@@ -35,6 +38,13 @@ export function ingressCertificates(
   const certificates: Certificate[] = [];
   const standIns: Certificate[] = [];
   const problems: Problem[] = [];
+  const listed = new Set(
+    ingresses.flatMap(({ metadata, spec }) =>
+      (spec.tls ?? []).flatMap(({ hosts = [] }) => hosts.map((host) => `${metadata.namespace} ${host}`)),
+    ),
+  );
+  const isListed = (namespace: string | undefined, host: string): boolean =>
+    [host, wildcardOf(host)].some((name) => listed.has(`${namespace} ${name}`));
   for (const owner of ingresses) {
     const { namespace } = owner.metadata;
     for (const { secretName, hosts = [] } of owner.spec.tls ?? []) {
@@ -54,13 +64,14 @@ export function ingressCertificates(
         return first === namespace;
       });
       const redirected = (annotationsOf(owner).settings['from-to-www-redirect'] ? names.map(wwwTwin) : []).filter(
-        (twin) =>
-          [twin, wildcardOf(twin)].some((name) => secret.names.includes(name)) &&
-          [twin, wildcardOf(twin)].every((name) => !owners.has(name)),
+        (twin) => isCovered(twin, secret.names) && [twin, wildcardOf(twin)].every((name) => !owners.has(name)),
       );
       certificates.push({ owner, port, pem: secret.pem, names: [...names, ...redirected] });
-      // Traefik uses a certificate for all its names, whatever hosts the entry lists.
-      const unlisted = (annotationsOf(owner).isTraefikClass ? secret.names : []).filter(
+      // Whatever hosts the entry lists, Traefik uses a certificate for all its names, and ingress-nginx for the rules' hosts.
+      const ruled = (owner.spec.rules ?? [])
+        .flatMap(({ host }) => host || [])
+        .filter((host) => isCovered(host, secret.names) && !isCovered(host, wanted) && !isListed(namespace, host));
+      const unlisted = (annotationsOf(owner).isTraefikClass ? secret.names : [...new Set(ruled)]).filter(
         (name) =>
           !wanted.includes(name) && (owners.get(name) ?? owners.get(wildcardOf(name)) ?? namespace) === namespace,
       );

@@ -7,7 +7,7 @@ import type { HTTPIngressPath, Ingress, IngressSpec } from '../apimachinery/type
 import { withoutUsedCertificates } from '../haproxy/certificates.ts';
 import type { Routing } from '../haproxy/routing.ts';
 import { mergeRoutings } from '../haproxy/tenants.ts';
-import { createCa } from '../transport/tls/certificate.ts';
+import { createCa, issue } from '../transport/tls/certificate.ts';
 import { honouredAnnotations } from './annotations.ts';
 import { backendProtocol } from './backend-protocol.ts';
 import { hostOwners, readHostRecord } from './host-owners.ts';
@@ -177,6 +177,22 @@ t.test('a certificate is called unused only for a host that is not served with i
   t.equal(conflicts(['app.test', '*.test']), 0, 'its wildcard serves the host');
   t.equal(conflicts(['app.test', '*.test'], 'own'), 1, 'the host has its own');
   t.equal(conflicts(['app.test'], 'copy'), 0, 'the host has a copy');
+});
+
+t.test("a certificate also serves the rules' hosts that it covers, but not another namespace's", async (t) => {
+  const request = { commonName: 'x', names: ['*.test'], usages: ['server' as const], days: 1 };
+  const { cert, key } = await issue(await createCa('ca', new Date()), request, new Date());
+  const secrets = { 'shop/s': { metadata: {}, data: { 'tls.crt': btoa(cert), 'tls.key': btoa(key) } } };
+  const rulesFor = (...hosts: string[]) => hosts.map((host) => ({ host, http: { paths: [path('/', 'a')] } }));
+  const first = ingress('first', { rules: rulesFor('taken.test') });
+  first.metadata.namespace = 'other';
+  const rules = rulesFor('listed.test', 'unlisted.test', 'taken.test', 'not.covered.test');
+  const later = ingress('later', { rules, tls: [{ secretName: 's', hosts: ['listed.test'] }] });
+  const served = route([first, later], {}, secrets).certificates.flatMap(({ names, pem }) => (pem ? names : []));
+  t.same(served, ['listed.test', 'unlisted.test']);
+  const wildcard = ingress('wildcard', { tls: [{ secretName: 's', hosts: ['*.test'] }] });
+  const names = route([later, wildcard], {}, secrets).certificates.flatMap(({ names }) => names);
+  t.same(names, ['listed.test', '*.test'], 'a listed wildcard keeps its hosts');
 });
 
 t.test('only Ingresses of a class of our controller are ours', async (t) => {

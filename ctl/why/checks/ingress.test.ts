@@ -1,4 +1,5 @@
 import t from 'tap';
+import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { checkIngress } from './ingress.ts';
 
 const ingress = {
@@ -58,4 +59,20 @@ t.test("a missing TLS Secret is cert-manager's to explain if a Certificate names
   t.match(stepFor(issuer, []), /^install or start cert-manager/);
   t.match(stepFor(both, []), /remove any annotation of cert-manager/);
   t.match(stepFor({}, ['other']), /kubectl create secret tls/);
+});
+
+t.test("a typo in spec.tls is a fault only if the certificate lacks the rule's host", async (t) => {
+  const ca = await createCa('ca', new Date());
+  const faultsWith = async (name: string): Promise<string[]> => {
+    const { cert, key } = await issue(ca, { commonName: 'x', names: [name], usages: ['server'], days: 1 }, new Date());
+    const secret = { metadata: {}, data: { 'tls.crt': btoa(cert), 'tls.key': btoa(key) } };
+    const facts = { now: Date.now(), events: () => [], get: () => secret, list: () => [] };
+    const spec = {
+      tls: [{ secretName: 'tls', hosts: ['shopp.example.test'] }],
+      rules: [{ host: 'shop.example.test' }],
+    };
+    return [checkIngress({ ...ingress, spec }, { facts }) ?? []].flat().map(({ id }) => id);
+  };
+  t.same(await faultsWith('shopp.example.test'), ['Implausible']);
+  t.same(await faultsWith('*.example.test'), []);
 });

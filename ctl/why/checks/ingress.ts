@@ -102,14 +102,20 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
     },
   );
 
-/** A certificate is served only for the hosts of the rules. */
-const tlsHosts: Check<Ingress> = (ingress) => {
+/** A rule's host gets a certificate from an entry of spec.tls that lists the host, or whose Secret covers it. */
+const tlsHosts: Check<Ingress> = (ingress, { facts }) => {
+  const hasCertificate = (host: string): boolean =>
+    (ingress.spec.tls ?? []).some(({ hosts, secretName }) => {
+      if (hosts?.includes(host)) return true;
+      const secret = secretName ? facts.get(secrets, ingress.metadata.namespace, secretName) : undefined;
+      return secret !== undefined && secretFlaw(secret, [host], facts.now) === undefined;
+    });
   const ruled = ingress.spec.rules?.flatMap(({ host }) => host ?? []) ?? [];
   return (ingress.spec.tls ?? [])
     .flatMap(({ hosts = [] }) => hosts)
     .flatMap((host): Finding | Finding[] => {
       const near = host.startsWith('*') ? undefined : typoOf(host, ruled);
-      if (near === undefined || ingress.spec.tls?.some(({ hosts }) => hosts?.includes(near))) return [];
+      if (near === undefined || hasCertificate(near)) return [];
       const summary = `spec.tls has ${host} in its hosts, but spec.rules has the host ${near}`;
       return {
         id: 'Implausible',
