@@ -114,7 +114,8 @@ function stepFor(subject: Subject, walk: Walk, field: ProbeField, diagnosis: Dia
       command: logsCommand(subject, status.state?.waiting !== undefined),
     };
   const [, handler, key] = diagnosis.field.split('.');
-  const port = key === 'port' ? meantPort(subject, walk, field) : undefined;
+  // A Service may use the missing name too. With a number in the probe, the rollout would go on and leave it no endpoint.
+  const port = key === 'port' && diagnosis.reason !== 'UnknownPort' ? meantPort(subject, walk, field) : undefined;
   if (port === undefined) return changeTemplate(pod, walk, diagnosis.remedy + more);
   const list = pod.spec.containers.includes(spec) ? 'containers' : 'initContainers';
   const patch = { [list]: [{ name: spec.name, [field]: { [handler!]: { port } } }] };

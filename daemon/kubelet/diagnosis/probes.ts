@@ -146,7 +146,7 @@ export async function diagnoseProbe(failing: FailingProbe, failure: ProbeFailure
         reason: 'UnknownPort',
         field: `${field}.port`,
         finding: `the container has no port named ${port}${suggestion(String(port), names)}`,
-        remedy: `use a number, or a name of the container's ports${names.length > 0 ? `: ${names.join(', ')}` : ''}`,
+        remedy: `name a port ${port} if a Service uses that name too; else use a number, or a name of the container's ports${names.length > 0 ? `: ${names.join(', ')}` : ''}`,
       };
     }
     case 'refused':
