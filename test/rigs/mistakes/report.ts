@@ -15,7 +15,9 @@ export function findingsOf(results: readonly Result[], build: number): string[] 
     if (score === undefined || !isMiss(mistake, score)) return harm;
     if (outcome === 'untouched') return [`ALARM ${title}\n${indented(score.text!)}`];
     const wanted = mistake.words.length === 0 ? 'the object' : [...new Set(mistake.words)].join(' | ').slice(0, 200);
-    const head = `${isCalm(score) ? 'CALM' : 'UNNAMED'} ${title}\n  ${detail}; wanted: ${wanted}; --replay ${mistake.number}`;
+    // A route to another program that works is a valid configuration, so "healthy" is a miss but not false.
+    const isFalse = isCalm(score) && !detail.endsWith('gets a foreign answer');
+    const head = `${isFalse ? 'CALM' : 'UNNAMED'} ${title}\n  ${detail}; wanted: ${wanted}; --replay ${mistake.number}`;
     return [`${head}\n${indented(score.text!)}`, ...harm];
   });
 }
