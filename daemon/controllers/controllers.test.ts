@@ -73,7 +73,7 @@ async function runPods(client: ApiClient, signal: AbortSignal): Promise<void> {
   }
 }
 
-const log: { msg?: string; err?: { message?: string }; controller?: string; queue?: string }[] = [];
+const log: { msg?: string; err?: { message?: string }; controller?: string; queue?: string; key?: string }[] = [];
 const logger = pino({ level: 'info' }, { write: (line: string) => void log.push(JSON.parse(line)) });
 
 const server = await startTestingServer();
@@ -249,9 +249,10 @@ t.test('nothing was forbidden to any controller', async (t) => {
     [],
   );
   const failures = log.filter((line) => line.msg === 'reconcile failed');
-  const unexpected = failures.filter(
-    (line) => !/the object has been modified|already exists/.test(line.err?.message ?? ''),
-  );
+  // On a busy machine, a controller's cache is behind for long enough that it warns, also about a deleted object.
+  const isStale = ({ err, key = '' }): boolean =>
+    new RegExp(`the object has been modified|already exists|"${key.split('/').at(-1)}" not found`).test(err?.message);
+  const unexpected = failures.filter((line) => !isStale(line));
   t.same(
     unexpected.map((line) => `${line.controller} ${line.queue}: ${line.err?.message}`),
     [],
