@@ -30,7 +30,7 @@ iface eth0 inet dhcp
 `;
 
 const setUp = (packages: readonly string[], publicKey: string): string => `set -eu
-export DEBIAN_FRONTEND=noninteractive LC_ALL=C
+export DEBIAN_FRONTEND=noninteractive LC_ALL=C TMPDIR=/tmp
 printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d
 chmod +x /usr/sbin/policy-rc.d
 apt-get install -y -qq --no-install-recommends ${packages.join(' ')}
