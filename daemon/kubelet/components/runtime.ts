@@ -151,7 +151,7 @@ export async function openRuntime(
   if (traits.sharesImages) adapted = sparingUsersImages(adapted, join(options.dataDir, 'kubelet/pulled-images.json'));
   if (offline !== undefined) adapted = keepingAddresses(adapted, offline);
   if (root && options.sharesShims && isContainerd2(version))
-    adapted = withSharedShims(adapted, shimsOfContainerd(socket), systemClock);
+    adapted = withSharedShims(adapted, shimsOfContainerd(socket), systemClock, logger);
   if (root) {
     const exitCodes = exitCodesDirectory(options.dataDir);
     await removeOldExitCodes(cri, exitCodes).catch((err: unknown) =>

@@ -11,7 +11,8 @@ function heldRuntime() {
   const stopped = [];
   const removed = [];
   /** `pid` is that of the shim that new sandboxes get. */
-  const shim = { pid: 1, isRunning: true, answers: true, pins: 0 };
+  const shim = { pid: 1, isRunning: true, answers: true, pins: 0, canBePinned: true };
+  const warnings: string[] = [];
   const runtime = withSharedShims(
     {
       runPodSandbox: (config) =>
@@ -26,12 +27,14 @@ function heldRuntime() {
       of: (id) => ({ pid: shim.pid, startTime: '', address: starts.find((one) => one.id === id).group, version: 3 }),
       isRunning: () => shim.isRunning,
       answers: async () => shim.answers,
-      whilePinned(_shim, join) {
+      async whilePinned(_shim, join) {
+        if (!shim.canBePinned) throw new Error('mount: permission denied');
         shim.pins++;
         return join().finally(() => shim.pins--);
       },
     },
     clock,
+    { warn: ({ err }) => warnings.push(err.message) },
   );
   const begin = (namespace = 'a', mayShareShim = true) =>
     runtime.runPodSandbox({ metadata: { namespace }, annotations: {} }, '', { mayShareShim });
@@ -42,7 +45,7 @@ function heldRuntime() {
     await running;
     return starts.at(-1);
   }
-  return { runtime, clock, starts, stopped, removed, shim, begin, start };
+  return { runtime, clock, starts, stopped, removed, shim, begin, start, warnings };
 }
 
 t.test('a group has a bounded number of pods, all of one namespace', async (t) => {
@@ -120,6 +123,14 @@ t.test("a shim's socket is pinned while a sandbox joins", async (t) => {
   starts[1].finish();
   await second;
   t.equal(shim.pins, 0);
+});
+
+t.test("a sandbox gets its own shim if the host does not let the group's socket be pinned", async (t) => {
+  const { shim, start, warnings } = heldRuntime();
+  const first = await start();
+  shim.canBePinned = false;
+  t.not((await start()).group, first.group);
+  t.same(warnings, ['mount: permission denied']);
 });
 
 t.test("a sandbox that has started another shim on its group's socket is removed", async (t) => {

@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { within } from '../../lib/bounded-wait.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { annotations } from '../container/labels.ts';
 import type { ContainerRuntime, PodSandboxConfig } from '../runtime.ts';
 import { whileSocketIsPinned } from './pin-socket.ts';
@@ -61,9 +62,11 @@ class ShimGroups {
   readonly #runtime: ContainerRuntime;
   readonly #shims: Shims;
   readonly #clock: Clock;
+  readonly #logger: Logger;
   readonly #groups = new Set<Group>();
 
-  constructor(runtime: ContainerRuntime, shims: Shims, clock: Clock) {
+  constructor(runtime: ContainerRuntime, shims: Shims, clock: Clock, logger: Logger) {
+    this.#logger = logger;
     this.#shims = shims;
     this.#runtime = runtime;
     this.#clock = clock;
@@ -86,13 +89,23 @@ class ShimGroups {
 
     const chosen = group ?? this.#newGroup(namespace);
     const inGroup = { ...config, annotations: { ...config.annotations, [annotations.shimGroup]: chosen.id } };
+    let isJoining = false;
     const join = async (): Promise<string> => {
+      isJoining = true;
       const id = await this.#runtime.runPodSandbox(inGroup, handler);
       await this.#admit(chosen, id);
       return id;
     };
     const { shim } = chosen;
-    return this.#track(chosen, chosen.starts, () => (shim ? this.#shims.whilePinned(shim, join) : join()));
+    try {
+      return await this.#track(chosen, chosen.starts, () => (shim ? this.#shims.whilePinned(shim, join) : join()));
+    } catch (err) {
+      if (isJoining) throw err;
+      // SELinux, for one, can refuse the pin's mount.
+      this.#logger.warn({ err }, "cannot mount a containerd shim's socket, so the pod gets a shim of its own");
+      chosen.isRetired = true;
+      return this.runPodSandbox(config, handler);
+    }
   }
 
   /**
@@ -172,8 +185,13 @@ class ShimGroups {
 }
 
 /** For Balsa's own containerd, from 2.0 on: there a pod's containers follow its sandbox into the shim. */
-export function withSharedShims(runtime: ContainerRuntime, shims: Shims, clock: Clock): ContainerRuntime {
-  const groups = new ShimGroups(runtime, shims, clock);
+export function withSharedShims(
+  runtime: ContainerRuntime,
+  shims: Shims,
+  clock: Clock,
+  logger: Logger,
+): ContainerRuntime {
+  const groups = new ShimGroups(runtime, shims, clock, logger);
   return {
     ...runtime,
     runPodSandbox: (config, handler, options) =>
