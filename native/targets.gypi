@@ -2,7 +2,7 @@
   "target_defaults": {
     "include_dirs": ["<!(node -p \"require('node-addon-api').include_dir\")", "."],
     "defines": ["NAPI_VERSION=9", "NAPI_DISABLE_CPP_EXCEPTIONS", "NODE_ADDON_API_ENABLE_MAYBE=0"],
-    "cflags_cc": ["-std=c++20", "-O2", "-Wall", "-Wextra", "-fno-rtti", "-fno-exceptions"],
+    "cflags_cc": ["-std=c++23", "-O2", "-Wall", "-Wextra", "-fno-rtti", "-fno-exceptions"],
     "cflags_cc!": ["-std=gnu++17", "-std=gnu++20"]
   },
   "targets": [

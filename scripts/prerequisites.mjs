@@ -70,7 +70,7 @@ function hasSanitizers() {
 /** @type {readonly Prerequisite[]} */
 const prerequisites = [
   {
-    what: 'a C++20 compiler (g++, or CXX)',
+    what: 'a C++23 compiler (g++, or CXX)',
     debian: 'g++',
     purpose: 'build',
     present: () => preprocess('') !== undefined,

@@ -2,7 +2,7 @@
 OUT := native/build/tests/dns
 CXX := clang++
 SANITIZE := -fsanitize=address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all
-CXXFLAGS := -std=c++20 -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -Inative -MMD -MP \
+CXXFLAGS := -std=c++2b -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -Inative -MMD -MP \
 	-D_GLIBCXX_ASSERTIONS -fsanitize=fuzzer-no-link $(SANITIZE)
 
 SOURCES := $(wildcard native/dns/*.cc)

@@ -4,7 +4,7 @@ OUT := native/build/tests/$(VARIANT)
 FLAGS_plain :=
 FLAGS_asan := -fsanitize=address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all -fno-omit-frame-pointer
 FLAGS_tsan := -fsanitize=thread
-CXXFLAGS := -std=c++17 -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -Inative -MMD -MP $(FLAGS_$(VARIANT))
+CXXFLAGS := -std=c++23 -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -Inative -MMD -MP $(FLAGS_$(VARIANT))
 OBJECTS := $(OUT)/netlink/message_test.o $(OUT)/netlink/socket.o
 
 $(OUT)/netlink_test: $(OBJECTS)

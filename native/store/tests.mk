@@ -6,7 +6,7 @@ FLAGS_plain :=
 # The fuzzers are made of the same objects.
 FLAGS_asan := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all -fno-omit-frame-pointer
 FLAGS_tsan := -fsanitize=thread
-CXXFLAGS := -std=c++20 -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -fPIC -Inative -MMD -MP $(FLAGS_$(VARIANT))
+CXXFLAGS := -std=c++2b -O1 -g1 -Wall -Wextra -Werror -fno-exceptions -fno-rtti -fPIC -Inative -MMD -MP $(FLAGS_$(VARIANT))
 
 BINDINGS := native/store/addon.cc $(filter-out %_test.cc,$(wildcard native/store/binding_*.cc))
 SOURCES := $(filter-out %_test.cc %_fuzz.cc $(BINDINGS),$(wildcard native/store/*.cc native/watch/*.cc))

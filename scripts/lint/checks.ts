@@ -45,10 +45,10 @@ function checkShellScripts(root: string): string[] {
 
 const cppSource = /\.(c|cc|cpp|cxx|h|hh|hpp)$/;
 
-/** As in native/targets.gypi. */
+/** As in native/targets.gypi. Clang 14 calls C++23 `c++2b`. */
 const cppFlags = [
   '-xc++',
-  '-std=c++20',
+  '-std=c++2b',
   '-fno-rtti',
   // Following calls into the standard library doubles the time.
   ...['-Xclang', '-analyzer-config', '-Xclang', 'mode=shallow'],
