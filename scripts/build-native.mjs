@@ -1,4 +1,4 @@
-// npm run build:native [-- store netlink balsa-dns] [--asan|--tsan] [--debug]: builds the C++ addons and the DNS responder when their sources have changed.
+// npm run build:native [-- store netlink balsa-dns] [--asan|--tsan|--debian] [--debug]: builds the C++ addons and the DNS responder when their sources have changed.
 //
 // Plain builds land in build/Release. Sanitizer and debug builds land in native/build/asan/Release, native/build/tsan/Release, native/build/debug/Debug, for
 // BALSA_NATIVE_DIR to point at. Node's headers come from the running Node's own installation when it has them.
@@ -34,6 +34,8 @@ const targets = {
 
 const variants = {
   release: { directory: 'build', configuration: 'Release', flags: [] },
+  // For the Debian package, when the default compiler is not Debian's and so needs a newer libstdc++.
+  debian: { directory: 'native/build/debian', configuration: 'Release', flags: [], compiler: '/usr/bin/g++' },
   debug: { directory: 'native/build/debug', configuration: 'Debug', flags: ['-g', '-O0'] },
   asan: {
     directory: 'native/build/asan',
@@ -171,6 +173,7 @@ function build(target, variant, configured) {
       '2',
       `BUILDTYPE=${variant.configuration}`,
       `builddir_name=${join(root, variant.directory)}`,
+      ...(variant.compiler ? [`CXX.target=${variant.compiler}`, `LINK.target=${variant.compiler}`] : []),
       target,
     ],
     env,

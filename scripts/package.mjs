@@ -1,4 +1,4 @@
-// npm run package [-- --with-node] [-- --no-build] [-- --out <directory>]: builds dist/balsa_<version>_<architecture>.deb. The same tree gives
+// npm run package [-- --with-node [--node-licence <file>]] [-- --no-build] [-- --out <directory>]: builds dist/balsa_<version>_<architecture>.deb. The same tree gives
 // the same bytes: names are sorted, times are those of the last commit, owners are root.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -40,6 +40,7 @@ const { values } = parseArgs({
   options: {
     'no-build': { type: 'boolean', default: false },
     'with-node': { type: 'boolean', default: false },
+    'node-licence': { type: 'string' },
     out: { type: 'string', default: 'dist' },
   },
 });
@@ -61,7 +62,7 @@ const contents = [
     to: `DEBIAN/${name}`,
     executable: true,
   })),
-  // Debian 12's own Node is too old: with this the package needs no other source.
+  // Debian's own Node is too old: with this the package needs no other source.
   ...(values['with-node'] ? [{ from: process.execPath, to: 'usr/lib/balsa/node', executable: true }] : []),
 ];
 
@@ -92,6 +93,19 @@ function put(stage, { from, to, executable = false }) {
   chmodSync(target, executable ? 0o755 : 0o644);
 }
 
+/** What another compiler has built may need a newer libstdc++ than Debian's. Returns the rows that replace those files. */
+function rebuildNativeForDebian() {
+  const versionOf = (compiler) => text('sh', '-c', `${compiler} -dumpfullversion -dumpversion`);
+  if (!existsSync('/usr/bin/g++')) throw new Error("the package needs Debian's compiler: apt-get install g++");
+  if (versionOf(process.env.CXX ?? 'g++') === versionOf('/usr/bin/g++')) return [];
+  execFileSync(process.execPath, [join(root, 'scripts/build-native.mjs'), '--debian'], { stdio: ['ignore', 2, 2] });
+  return ['store.node', 'netlink.node', 'balsa-dns'].map((name) => ({
+    from: `native/build/debian/Release/${name}`,
+    to: `usr/lib/balsa/native/${name}`,
+    executable: name === 'balsa-dns',
+  }));
+}
+
 /** For the programs that come from this host: BusyBox, which is in the demo image with its glibc, and Node. */
 function putHostLicences(stage) {
   const packages = ['busybox-static', 'libc6'];
@@ -104,8 +118,9 @@ function putHostLicences(stage) {
   const places = ['LICENSE', 'share/doc/nodejs/LICENSE', 'share/doc/nodejs/copyright'].map((path) =>
     join(process.execPath, '../..', path),
   );
-  const from = places.find((path) => existsSync(path));
-  if (from === undefined) throw new Error(`--with-node needs Node's licence: put it at ${places[0]}`);
+  const from = values['node-licence'] ?? places.find((path) => existsSync(path));
+  if (from === undefined)
+    throw new Error(`--with-node needs Node's licence: put it at ${places[0]}, or name it with --node-licence`);
   put(stage, { from, to: `${licences}/nodejs` });
 }
 
@@ -116,10 +131,16 @@ function libraries(files) {
   try {
     mkdirSync(join(source, 'debian'));
     writeFileSync(join(source, 'debian/control'), '');
-    const { status, stdout, stderr } = spawnSync('dpkg-shlibdeps', ['-O', ...files.map((file) => `-e${file}`)], {
-      cwd: source,
-      encoding: 'utf8',
-    });
+    // Debian's own libraries first: ld.so.conf may lead to those of another compiler.
+    const debians = `-l/usr/lib/${text('dpkg-architecture', '-qDEB_HOST_MULTIARCH')}`;
+    const { status, stdout, stderr } = spawnSync(
+      'dpkg-shlibdeps',
+      ['-O', debians, ...files.map((file) => `-e${file}`)],
+      {
+        cwd: source,
+        encoding: 'utf8',
+      },
+    );
     if (status !== 0) throw new Error(`a library that the package needs is from no Debian package:\n${stderr}`);
     return stdout.trim().replace('shlibs:Depends=', '');
   } finally {
@@ -137,7 +158,7 @@ function writeControl(stage, version, architecture) {
     Architecture: architecture,
     Maintainer: 'Balsa <balsa@localhost>',
     'Installed-Size': kibibytes,
-    Depends: [...(values['with-node'] ? [] : ['nodejs (>= 20)']), libraries(binaries), ...depends].join(', '),
+    Depends: [...(values['with-node'] ? [] : ['nodejs (>= 26)']), libraries(binaries), ...depends].join(', '),
     Recommends: 'rclone, restic, rsync, xfsprogs',
     // Not Depends: what it recommends makes apt install a kernel on hosts that have none of Debian's.
     Suggests: 'drbd-utils, wireguard-tools',
@@ -169,11 +190,12 @@ const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const architecture = text('dpkg', '--print-architecture');
 const out = resolve(root, values.out);
 const archive = join(out, `balsa_${version}_${architecture}.deb`);
+const debianNative = rebuildNativeForDebian();
 const stage = mkdtempSync(join(tmpdir(), 'balsa-package-'));
 process.umask(0o022);
 try {
   chmodSync(stage, 0o755);
-  for (const row of contents) put(stage, row);
+  for (const row of [...contents, ...debianNative]) put(stage, row);
   putHostLicences(stage);
   writeControl(stage, version, architecture);
   const date = sourceDate();
