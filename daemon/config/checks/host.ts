@@ -3,7 +3,7 @@ import { accessSync, constants, type Stats, statSync } from 'node:fs';
 import { cpus, networkInterfaces, totalmem } from 'node:os';
 import { dirname } from 'node:path';
 import { readTextFile } from '../../apimachinery/text-file.ts';
-import { errorMessage } from '../../lib/errors.ts';
+import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { isWildcard } from '../../lib/host-port.ts';
 import { canonicalIp, cidrsContain, isIpv6 } from '../../lib/ip.ts';
 import { isLocalAddress } from '../host-facts.ts';
@@ -15,7 +15,14 @@ import { firstBad, type OptionCheck } from './check.ts';
 /** Returns what is wrong with a path. May throw an error of the file system. */
 type PathRule = (path: string, storedText: string | undefined) => string | false;
 
-const statOf = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false });
+/** `throwIfNoEntry` would also take a path below a file for missing. */
+function statOf(path: string): Stats | undefined {
+  try {
+    return statSync(path);
+  } catch (error) {
+    return ifMissing(undefined)(error);
+  }
+}
 
 const exists: PathRule = (path) => statOf(path) === undefined && 'does not exist: create it, or correct the path';
 const directory: PathRule = (path) =>
