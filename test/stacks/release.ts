@@ -86,7 +86,7 @@ export function archiveOf({ commit }: Release): string {
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.tar.gz'))!);
 }
 
-const node20 = (): string => (process.version.startsWith('v20.') ? process.execPath : join(nodeDirectory(20), 'node'));
+const node20 = (): string => join(nodeDirectory(20), 'node');
 
 /** Returns the programs of a release, built from this repository's history and cached. */
 export function programsOf({ commit }: Release, node = node20()): Programs {
