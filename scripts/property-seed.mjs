@@ -1,4 +1,4 @@
 // Loaded before each test file: all property tests of a run draw from one seed, which the run prints (scripts/test/runner.ts).
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env.BALSA_TEST_SEED ?? 1) });

@@ -125,8 +125,6 @@ function completePackage(purposes) {
 
 /** `purposes`: 'build', 'run', 'quick-test' (for `npm test`), 'test' (for every test); or 'bundles' for the JavaScript alone. */
 export function setup(purposes) {
-  const [major] = process.versions.node.split('.').map(Number);
-  if (major < 20) fail(`Node ${process.versions.node} is too old: 20 or newer is needed`);
   installDebianPackages(
     purposes.includes('test') ? [...purposes, 'package', 'quick-test', 'lint', 'lint-c++'] : purposes,
   );

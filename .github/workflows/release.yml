@@ -19,7 +19,7 @@ jobs:
     # It holds the signing key, so let only release tags use it.
     environment: release
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0

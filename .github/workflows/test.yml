@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # The tests start containers in network namespaces, and their overlays cannot lie on the container's own.
       options: --privileged --init --cgroupns=host
       volumes: [/tmp, /var/tmp]
@@ -40,7 +40,7 @@ jobs:
   docs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    container: node:20-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:

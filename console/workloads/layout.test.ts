@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { applyUpdate, emptyCluster } from '../cluster.ts';
 import { columnOf, layOut } from './layout.ts';
@@ -53,5 +53,5 @@ t.test('every card has one place and every edge two ends, in any order of arriva
       String(drawn(layout)) === String(drawn(layOut(itemsOf(rows.toReversed()), everything)))
     );
   };
-  t.doesNotThrow(() => fc.assert(fc.property(graphs, holds)));
+  await t.resolves(fc.assert(fc.property(graphs, holds)));
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { parseDuration } from '../../daemon/apimachinery/duration.ts';
 import { timeoutOf } from '../../daemon/gateway/filters.ts';
@@ -18,7 +18,7 @@ const durations = (units: Record<string, number>) =>
 
 t.test('a flag takes any sum of seconds, minutes, hours and days', async (t) => {
   const positive = durations({ s: 1, m: 60, h: 3600, d: 86_400 }).filter(({ sum }) => sum > 0);
-  fc.assert(
+  await fc.assert(
     fc.property(positive, ({ text, sum }) => flagSeconds('--ttl', text) === sum),
     { numRuns: 1000 },
   );
@@ -28,7 +28,7 @@ t.test('a flag takes any sum of seconds, minutes, hours and days', async (t) => 
 });
 
 t.test("the same parser reads Gateway API's durations, and the API takes no days", async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       durations({ ms: 1, s: 1000, m: 60_000, h: 3_600_000 }),
       ({ text, sum }) => timeoutOf({ timeouts: { request: text } }).responseTimeoutMs === (sum < 2 ** 31 ? sum : 0),

@@ -1,12 +1,10 @@
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { readNamedContext } from '../../daemon/client/kubeconfig.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { findAdminKubeconfig } from '../client/find-kubeconfig.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { become, findInvokingUser, mergeInChildProcess } from '../kubeconfig/invoking-user.ts';
-import { mergeIntoFile } from '../kubeconfig/user-file.ts';
+import { becomeInvokingUser, mergeIntoFile } from '../kubeconfig/user-file.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 
 /** `balsactl kubeconfig`: gives a user the administrator's access to the cluster. */
@@ -30,22 +28,15 @@ export function addKubeconfig(program: Command): void {
         throw new Error(
           `${from}: only a client certificate with its key, or a token, can be copied: add this file to KUBECONFIG instead`,
         );
-      const note = (text: string): void => void process.stderr.write(`${text}\n`);
-      const fields = { ...entries.cluster.fields, ...entries.user.fields };
-      for (const field of ['as', 'tokenFile', 'proxy-url'].filter((name) => fields[name]))
-        note(`Warning: the field "${field}" of ${from} was not copied`);
-
-      const user = findInvokingUser();
-      if (user !== undefined && !become(user)) {
-        const passed = [...(flags.to ? [`--to=${flags.to}`] : []), ...(flags.output ? [`-o${flags.output}`] : [])];
-        process.exitCode = mergeInChildProcess(user, source, passed);
-        return;
-      }
-      const usual = join(homedir(), '.kube/config');
+      const usual = join(becomeInvokingUser(), '.kube/config');
       const path = resolve(flags.to ?? usual);
       const { context, currentContext, madePrivate } = mergeIntoFile(path, source);
       tell(flags, `the context ${context} is in ${path}`, { path, context, currentContext });
 
+      const note = (text: string): void => void process.stderr.write(`${text}\n`);
+      const fields = { ...entries.cluster.fields, ...entries.user.fields };
+      for (const field of ['as', 'tokenFile', 'proxy-url'].filter((name) => fields[name]))
+        note(`Warning: the field "${field}" of ${from} was not copied`);
       if (madePrivate) note(`${path} holds a credential, so it is now private to its owner`);
       if (!(process.env['KUBECONFIG'] || usual).split(':').some((file) => resolve(file) === path))
         note(`hint: kubectl reads another file until you export KUBECONFIG=${path}`);

@@ -36,7 +36,7 @@ function parsePorts(text: string): { readonly local: number; readonly remote: nu
 function join(client: ControlClient, socket: Socket, value: Target): void {
   const call: ClientDuplexStream<PortForwardRequest, PortForwardResponse> = client.portForward();
   call.write({ request: { $case: 'start', value } });
-  socket.on('data', (data) => {
+  socket.on('data', (data: Buffer) => {
     if (call.write({ request: { $case: 'data', value: data } })) return;
     socket.pause();
     call.once('drain', () => socket.resume());

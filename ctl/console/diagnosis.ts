@@ -1,5 +1,4 @@
 import { subjectText } from '../../daemon/health/problem.ts';
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { serverTime } from '../client/server-clock.ts';
 import type { ObjectReference } from '../objects/objects.ts';
@@ -91,7 +90,7 @@ function faultsOf(explanation: Explanation): string {
 function grouped(broken: readonly Explanation[], silenced: Servers['silenced'] = []): Problems['shown'] {
   const isSilenced = ({ object, level }: Explanation): boolean =>
     silenced.some((one) => one.object === subjectText(object) && one.level === (level ?? 'down'));
-  return [...groupBy(broken, faultsOf).values()].flatMap((group) => {
+  return [...Map.groupBy(broken, faultsOf).values()].flatMap((group) => {
     const heard = group.filter((one) => !isSilenced(one));
     if (heard.length < group.length && heard.every(({ object }) => trafficKinds.includes(object.kind))) return [];
     return {

@@ -7,7 +7,7 @@ import { type HostFacts, pluginNames, programNames } from './host-facts.ts';
 const ca = { file: 'ca.crt', validFrom: new Date('2026-01-01'), validTo: new Date('2036-01-01'), isOwn: true };
 const healthy: HostFacts = {
   root: true,
-  nodeVersion: '20.20.2',
+  nodeVersion: '26.15.1',
   kernel: '6.1.0-30-amd64',
   hostname: 'edge-1',
   memoryBytes: 4 * 1024 ** 3,
@@ -44,7 +44,7 @@ t.test('a host that has everything', async (t) => {
 /** A change to the healthy host, the one check that notices, and what it says. */
 const cases: readonly [name: string, change: Partial<HostFacts>, check: string, verdict: string, says: RegExp][] = [
   ['not root', { root: false }, 'user', 'warning', /root/],
-  ['an old Node', { nodeVersion: '18.20.4' }, 'node.js', 'failure', /Node 20/],
+  ['an old Node', { nodeVersion: '24.16.0' }, 'node.js', 'failure', /Node.js 26/],
   ['an old kernel', { kernel: '5.4.0-200-generic' }, 'kernel', 'warning', /5\.10/],
   ['little memory', { memoryBytes: 256 * 1024 ** 2 }, 'memory', 'failure', /512 MiB/],
   ['rather little memory', { memoryBytes: 600 * 1024 ** 2 }, 'memory', 'warning', /1 GiB/],

@@ -117,8 +117,7 @@ function judgeSync(facts: HostFacts): Judgement {
 
 function judgeNodeVersion({ nodeVersion }: HostFacts): Judgement {
   const major = Number(nodeVersion.split('.')[0]);
-  if (major < 20) return failure(nodeVersion, 'install Node 24; Node 20 and 22 work too');
-  return ok(major < 24 ? `${nodeVersion}, which works; Node 24 is recommended` : nodeVersion);
+  return major < 26 ? failure(nodeVersion, 'install Node.js 26 or newer') : ok(nodeVersion);
 }
 
 function judgeClock({ now, clockSynchronized }: HostFacts): Judgement {

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { readVariables, withVariables } from '../../daemon/config/environment-file.ts';
 import { inheritedProxy, variablesOf } from './service-options.ts';
@@ -24,7 +24,7 @@ t.test('a shell reads the value that was set', async (t) => {
 });
 
 t.test('what was set is read back', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (value) => readVariables(withVariables(before, { VALUE: value }))['VALUE'] === value),
   );
   t.same(readVariables(`# A=1\n B = 'two words' \nC=a\\ b\nD=\n`), { B: 'two words', C: 'a b', D: '' });

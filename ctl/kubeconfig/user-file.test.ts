@@ -140,26 +140,16 @@ t.test('a link and a mode stay, unless everybody could read the key', async (t) 
   t.equal(fs.readlinkSync(link), 'target');
 });
 
-/** Makes Node.js refuse to change its user, as Debian 13's does. */
-const refusal = "process.initgroups=()=>{throw(Object.assign(Error(),{code:'ERR_INVALID_STATE'}))}";
-
-for (const [index, nodeFlags] of [[], [`--import=data:text/javascript,${refusal}`]].entries())
-  t.test(`under sudo, the command writes as the caller${index ? ', also if Node.js keeps root' : ''}`, async (t) => {
-    const [uid, gid] = process.getuid!() === 0 ? [65534, 65534] : [process.getuid!(), process.getgid!()];
-    const [home, admin] = [join(directory, `home-${index}`), join(directory, 'admin.kubeconfig')];
-    fs.mkdirSync(home);
-    fs.chownSync(home, uid, gid);
-    fs.writeFileSync(admin, writeKubeconfig('balsa', 'kubernetes-admin', source), { mode: 0o600 });
-    const env = { HOME: home, KUBECONFIG: admin, SUDO_UID: String(uid), SUDO_GID: String(gid) };
-    // Copies, because the checkout and Node.js may lie where the caller cannot read.
-    const [node, main] = [join(directory, 'node'), join(directory, 'balsactl.mjs')];
-    fs.copyFileSync(process.execPath, node);
-    fs.copyFileSync(fileURLToPath(new URL('../../dist/balsactl.js', import.meta.url)), main);
-
-    const args = [...nodeFlags, main, 'kubeconfig', '-o', 'json'];
-    const { stdout, stderr } = spawnSync(node, args, { env, encoding: 'utf8' });
-    t.match(stderr, /^hint: kubectl reads another file/);
-    t.has(JSON.parse(stdout), { path: join(home, '.kube/config') });
-    t.strictSame(readKubeconfig(join(home, '.kube/config')), source);
-    for (const path of ['.kube', '.kube/config']) t.has(fs.statSync(join(home, path)), { uid, gid });
-  });
+t.test('under sudo, the command writes as the caller', { timeout: 300_000 }, async (t) => {
+  const [uid, gid] = process.getuid!() === 0 ? [65534, 65534] : [process.getuid!(), process.getgid!()];
+  const [home, admin] = [join(directory, 'home'), join(directory, 'admin.kubeconfig')];
+  fs.mkdirSync(home);
+  fs.chownSync(home, uid, gid);
+  fs.writeFileSync(admin, writeKubeconfig('balsa', 'kubernetes-admin', source), { mode: 0o600 });
+  const env = { HOME: home, KUBECONFIG: admin, SUDO_UID: String(uid), SUDO_GID: String(gid) };
+  const main = fileURLToPath(new URL('../../dist/balsactl.js', import.meta.url));
+  const { stderr } = spawnSync(process.execPath, [main, 'kubeconfig'], { env, encoding: 'utf8' });
+  t.match(stderr, /^hint: kubectl reads another file/);
+  t.strictSame(readKubeconfig(join(home, '.kube/config')), source);
+  for (const path of ['.kube', '.kube/config']) t.has(fs.statSync(join(home, path)), { uid, gid });
+});

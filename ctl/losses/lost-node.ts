@@ -22,7 +22,6 @@ import { tolerates } from '../../daemon/apimachinery/taints.ts';
 import type { Node, Pod, Taint } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { mapSelector } from '../../daemon/client/label-index.ts';
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { Objects } from './known-objects.ts';
@@ -317,7 +316,7 @@ export function outlooksOn(node: Node, objects: Objects, fastFailover?: boolean)
     const outlook = outlookOf(pod, node, objects, fastFailover);
     return outlook ? { outlook, name: keyOf(pod) } : [];
   });
-  return [...groupBy(all, ({ outlook }) => `${outlook.message} ${outlook.next}`).values()]
+  return [...Map.groupBy(all, ({ outlook }) => `${outlook.message} ${outlook.next}`).values()]
     .map((same) => ({ pods: same.map(({ name }) => name), ...same[0]!.outlook }))
     .sort(worstFirst);
 }

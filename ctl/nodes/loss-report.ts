@@ -10,7 +10,6 @@ import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resou
 import type { Node, PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { fullImageName } from '../../daemon/kubelet/images/reference.ts';
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import { copyOn, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
@@ -135,7 +134,7 @@ function volumeWarnings({ metadata: { name = '' } }: Node, volumes: readonly Per
 export function lossesOn(node: Node, facts: Facts, { fastFailover, onlyImages, losesQuorum }: Circumstances): Losses {
   const active = (facts.list(resources.pods) ?? []).filter(isPodActive);
   const isHere = ({ spec }: Pod): boolean => spec.nodeName === node.metadata.name;
-  const readyByController = groupBy(
+  const readyByController = Map.groupBy(
     active.filter((pod) => !isHere(pod) && isPodReady(pod) && controllerOf(pod)),
     (pod) => controllerOf(pod)?.uid,
   );
@@ -229,7 +228,7 @@ function reportText({ node, pods, warnings, notChecked, obstacles }: LossReport)
   const lines = [
     `If node/${node} were lost (dry run, nothing was changed):`,
     ...(pods.length === 0 ? ['No pod would have to move.'] : []),
-    ...[...groupBy(pods, ({ returns }) => returns)].flatMap(([returns, same]) => [
+    ...[...Map.groupBy(pods, ({ returns }) => returns)].flatMap(([returns, same]) => [
       headings[returns],
       ...same.map(podLine),
     ]),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { applyMergePatch } from '../../daemon/api/patch/merge-patch.ts';
 import { mergePatchBetween } from './merge-patch.ts';
@@ -9,7 +9,7 @@ t.test('the patch makes one object of the other', async (t) => {
     any: fc.oneof({ maxDepth: 3 }, fc.integer(), fc.string(), fc.boolean(), fc.array(fc.integer()), tie('map')),
     map: fc.dictionary(fc.constantFrom('a', 'b', 'c'), tie('any'), { noNullPrototype: true }),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value.map, value.map, (before, after) => {
       const patch = mergePatchBetween(before, after);
       t.strictSame(patch === undefined ? before : applyMergePatch(before, patch), after);

@@ -113,7 +113,7 @@ export async function podsLogs(
     return showing;
   };
   const untilEndedOrStalled = async (showing: Promise<unknown>): Promise<void> => {
-    for (let before = -1; before !== lines; ) {
+    for (let before = -1; before !== lines;) {
       before = lines;
       if (await endsWithin(stallMs, showing)) return;
     }

@@ -1,7 +1,7 @@
 // A model of a cluster with wrong clocks, restores, trial restores, recreated and moved claims,
 // reverted disks and clones. It knows which backups' writes each disk has, and so which backup is the right one.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { withDoubts } from '../../daemon/local-path/control-api/backup-doubts.ts';
 import { latestOf } from '../../daemon/local-path/control-api/choose-backup.ts';
@@ -236,7 +236,7 @@ function checkSeveralLines({ stored, real, now, machine }) {
 
 const keep = fc.constantFrom({ last: 1 }, { daily: 2 }, { last: 3, daily: 7, weekly: 4, monthly: 6 });
 
-function checkHistories(...actions) {
+async function checkHistories(...actions) {
   const step = fc.record({
     action: fc.constantFrom('round', 'round', 'backUp', 'setClock', 'recreate', ...actions),
     claim: fc.constantFrom(...claims),
@@ -252,11 +252,14 @@ function checkHistories(...actions) {
       if (problem !== undefined) throw new Error(problem);
     }
   });
-  fc.assert(property, { numRuns: Number(process.env.BALSA_TEST_ROUNDS ?? 200), includeErrorInReport: true });
+  await fc.assert(property, {
+    numRuns: Number(process.env.BALSA_TEST_ROUNDS ?? 200),
+    plugins: [fc.defaultReporter({ includeErrorInReport: true })],
+  });
 }
 
 t.test('after any history, a restore takes the last backups or asks, and pruning has kept them', async (t) => {
-  t.doesNotThrow(() => checkHistories('restore', 'trial', 'move'));
+  await t.resolves(checkHistories('restore', 'trial', 'move'));
 });
 
 for (const [situation, actions] of Object.entries({
@@ -265,7 +268,7 @@ for (const [situation, actions] of Object.entries({
   'a cloned SD card': ['cloneRound', 'twinRounds', 'move'],
 }))
   t.test(`after ${situation}, the other line's last backups are kept, and a restore takes or names them`, async (t) => {
-    t.doesNotThrow(() => checkHistories('takeImage', ...actions));
+    await t.resolves(checkHistories('takeImage', ...actions));
   });
 
 t.test('backups of 0.3.0 are ordered by their dates, unless those are in the future', async (t) => {

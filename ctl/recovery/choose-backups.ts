@@ -1,6 +1,5 @@
 // Chooses among a repository's backups, which are listed newest first.
 
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import {
   backupsWithAncestors,
   completeBackups,
@@ -25,7 +24,7 @@ export const formatSnapshots = (snapshots: readonly Backup[]): string =>
 const isSnapshot = ({ kind }: Backup): boolean => kind === 'cluster';
 
 const firstOfEach = (backups: readonly Backup[], keyOf: (backup: Backup) => unknown): Backup[] =>
-  [...groupBy(backups, keyOf).values()].map(([first]) => first!);
+  [...Map.groupBy(backups, keyOf).values()].map(([first]) => first!);
 
 /**
  * The newest snapshot of the incarnation that wrote last, and of each that ran beside it. An incarnation has ended once the other has
@@ -47,7 +46,7 @@ export function chooseSnapshot(backups: readonly Backup[], id: string | undefine
   const isNamed = id !== undefined && id !== 'latest';
   const candidates = isNamed
     ? snapshots.filter((one) => one.id.startsWith(id))
-    : [...groupBy(backups, ({ cluster }) => cluster).values()].flatMap(candidatesOf);
+    : [...Map.groupBy(backups, ({ cluster }) => cluster).values()].flatMap(candidatesOf);
   const [chosen, second] = candidates;
   if (chosen === undefined) throw new Error(`the repository has no cluster snapshot ${id}: see balsactl snapshot list`);
   if (second === undefined) return chosen;
@@ -95,14 +94,14 @@ export interface ChoiceOptions {
 export function backupsFor(backups: readonly Backup[], snapshot: Backup, options: ChoiceOptions = {}): ChosenBackup[] {
   const { now = Date.now(), lastOperations = new Set() } = options;
   const ofCluster = backups.filter(({ cluster }) => cluster === snapshot.cluster);
-  const byVolume = groupBy(ofCluster, ({ volume }) => volume);
+  const byVolume = Map.groupBy(ofCluster, ({ volume }) => volume);
   const descent = backupsWithAncestors(ofCluster, snapshot.incarnation);
   const inDescent = new Set(descent);
   const later = new Set(descent.slice(0, descent.indexOf(snapshot)));
   const isOlderState = [...later].some((one) => isSnapshot(one) && !isOfOtherLine(one, snapshot));
   const consistent = consistentBackups(descent);
   const volumes = descent.filter(({ kind }) => kind === 'volume');
-  const lines = [...groupBy(volumes, ({ volume }) => volume).values()].map((series) =>
+  const lines = [...Map.groupBy(volumes, ({ volume }) => volume).values()].map((series) =>
     ownLineOf(series, lastOperations),
   );
   const isInTime = (backup: Backup): boolean => !isOlderState || !later.has(backup);

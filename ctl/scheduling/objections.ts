@@ -6,7 +6,6 @@ import { collide } from '../../daemon/apimachinery/host-ports.ts';
 import { k3sLabelAdvice, nodeLabelFor } from '../../daemon/apimachinery/node-roles.ts';
 import { repellingEffects, untoleratedTaint } from '../../daemon/apimachinery/taints.ts';
 import type { NodeSelectorTerm } from '../../daemon/apimachinery/types/core-v1.ts';
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
 import { disksOf } from '../../daemon/local-path/rules/free-space.ts';
 import { whyNodeHoldsNoCopy } from '../../daemon/local-path/rules/replication/report.ts';
@@ -283,7 +282,9 @@ const textOf = ({ objections }: Refusal): string => objections.map(({ text }) =>
 /** A line for the nodes with the same objections. In a large cluster, nodes that differ only in their figures share one. */
 export function refusalLines(refusals: readonly Refusal[]): string[] {
   const isLarge = new Set(refusals.map(textOf)).size > maxRefusalLines;
-  const groups = groupBy(refusals, (one) => (isLarge ? one.objections.map(({ next }) => next).join() : textOf(one)));
+  const groups = Map.groupBy(refusals, (one) =>
+    isLarge ? one.objections.map(({ next }) => next).join() : textOf(one),
+  );
   return [...groups.values()].map((group) => {
     const names = group.map(({ node }) => node);
     const who = names.length > 3 ? `${names.length} nodes (${some(names, 2)})` : names.join(', ');

@@ -161,7 +161,7 @@ export function podsWithoutPlace(lost: Node, pods: readonly Pod[], facts: Cluste
 
   // A pod with an affinity may fit only after another has been placed.
   let left = pods.toSorted((a, b) => podInfoOf(b).priority - podInfoOf(a).priority);
-  for (let before = Infinity; left.length < before; ) {
+  for (let before = Infinity; left.length < before;) {
     before = left.length;
     left = left.filter((pod) => !place(cycleOf(pod)));
   }

@@ -5,7 +5,6 @@ import { isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import { nodes } from '../../daemon/apimachinery/types/resources.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readFastFailover } from '../cluster/settings.ts';
 import { outlooksOn, type SharedOutlook, silenceOf } from '../losses/lost-node.ts';
@@ -57,7 +56,7 @@ export function failoverText(all: readonly Failover[]): string {
   const lines: string[] = [];
   for (const { node, state, outlooks = [] } of all) {
     if (outlooks.length > 0) lines.push('', `Node ${node} ${state}. Its pods:`);
-    for (const [next, same] of groupBy(outlooks, (outlook) => outlook.next)) {
+    for (const [next, same] of Map.groupBy(outlooks, (outlook) => outlook.next)) {
       lines.push(...same.map(({ pods, message }) => `  ${some(pods)}: ${message}`));
       if (next) lines.push(`    Next: ${next}.`);
     }

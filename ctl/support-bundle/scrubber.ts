@@ -117,7 +117,7 @@ export class Scrubber {
   }
 
   #longestAt(line: string, at: number): string | undefined {
-    for (let text = line.slice(at, at + this.#longest); text.length >= minLength; ) {
+    for (let text = line.slice(at, at + this.#longest); text.length >= minLength;) {
       const value = this.#lastUpTo(text);
       if (value === undefined) return undefined;
       let common = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { containerEvents } from './kubelet-events.ts';
 import { podMarks } from './pod-marks.ts';
@@ -56,7 +56,7 @@ t.test("a node's wrong clock is told, and changes no step's time", async (t) => 
 t.test('whatever the clocks say, no step takes less than no time, and only the last waits', async (t) => {
   const instant = fc.record({ at: fc.nat(10_000), precision: fc.constantFrom('millisecond', 'upperBound', 'second') });
   const mark = fc.record({ end: fc.oneof(instant, fc.constantFrom('unknown', undefined)), isReported: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(mark), fc.nat(10_000), (marks, now) =>
       stepsOf(marks, now).steps.every(
         ({ tookMs = 0, state }, index, all) => tookMs >= 0 && (state === 'done' || index === all.length - 1),

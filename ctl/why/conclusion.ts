@@ -1,4 +1,3 @@
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import { escapeControls } from '../output/terminal.ts';
 import {
   type Cause,
@@ -52,7 +51,7 @@ function printable({ id, severity, warns, summary, evidence, next, command, obje
 function merged(causes: readonly Cause[]): Cause[] {
   const keyOf = ({ id, severity, objects, summary, evidence }: Cause): string =>
     `${id} ${severity} ${objects[0]?.kind} ${summary} ${id === 'Candidates' && evidence}`;
-  return [...groupBy(causes, keyOf).values()].map((same) => ({
+  return [...Map.groupBy(causes, keyOf).values()].map((same) => ({
     ...same[0]!,
     objects: [...new Map(same.flatMap(({ objects }) => objects).map((one) => [keyOfName(one), one])).values()],
   }));

@@ -11,7 +11,6 @@ import type { APIResourceList } from '../../daemon/apimachinery/types/meta-v1.ts
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { groupBy } from '../../daemon/lib/group-by.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import type { ControlClient, RawResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
@@ -256,7 +255,7 @@ export class LiveFacts implements Facts {
     const fieldSelector = `type=Warning${namespace ? '' : ',involvedObject.namespace='}`;
     const key = resourcePath(events, { namespace }) + queryString({ fieldSelector });
     const read = async (): Promise<Map<string, Event[]>> =>
-      groupBy(await this.#events(key), ({ involvedObject: { kind, name } }) => `${kind}/${name}`);
+      Map.groupBy(await this.#events(key), ({ involvedObject: { kind, name } }) => `${kind}/${name}`);
     const index = this.#ask({ key, what: `events${inNamespace(namespace)}`, optional: true, read });
     if (index !== undefined) this.#attempted.add('recent Warning events');
     return index;

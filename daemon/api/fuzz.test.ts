@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { resourceRows } from './resources/table.ts';
 import { type Answer, TestingHttp } from './testing/http.ts';
@@ -170,7 +170,7 @@ const body = fc.oneof(
 t.test('fuzzed requests never fail the server', async (t) => {
   let statuses = 0;
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom('GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'HEAD'),
       collection,
       suffix,
@@ -197,7 +197,7 @@ t.test('fuzzed requests never fail the server', async (t) => {
 
 t.test('objects of the right outline, of every kind, never fail the server', async (t) => {
   await fc.assert(
-    fc.asyncProperty(collection, object, fc.boolean(), async ({ path, handle }, sent, update) => {
+    fc.property(collection, object, fc.boolean(), async ({ path, handle }, sent, update) => {
       const { name } = sent.metadata as { name?: string };
       const answer = update
         ? await http.put(`${path}/${name || 'a'}`, sent)

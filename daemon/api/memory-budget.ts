@@ -6,7 +6,7 @@ export const mebibyte = 2 ** 20;
  * compat(0.4.0): Node.js 26 reports a smaller heap than 24 on the same machine, because its young generation is smaller.
  * Stored objects live in the old one, and a cluster that fitted its default limit must still fit.
  */
-const heapPerStoredByte = Number.parseInt(process.versions.node, 10) >= 26 ? 7.64 : 8;
+const heapPerStoredByte = 7.64;
 
 /** How the heap is shared out, in bytes. docs/reference/limits.md gives the shares that users can notice. */
 export const memoryBudget = {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
@@ -64,7 +64,7 @@ let run = 0;
 
 t.test('a list and the events after it give the list at the end', async (t) => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(change, { maxLength: 25 }),
       fc.array(change, { maxLength: 25 }),
       fc.constantFrom(undefined, 'color=x', 'color!=x', 'color in (y)'),
@@ -111,7 +111,7 @@ t.test('a list and the events after it give the list at the end', async (t) => {
 
 t.test('pages of a list show one moment, whatever is written between them', async (t) => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(change, { maxLength: 20 }),
       fc.integer({ min: 1, max: 4 }),
       fc.array(fc.array(change, { maxLength: 4 }), { minLength: 1, maxLength: 6 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { CertificateRequestError, readCertificateRequest } from './certificate-request.ts';
 import {
@@ -104,5 +104,5 @@ t.test('a damaged request is refused with a reason, or says what it said', async
       return error instanceof CertificateRequestError;
     }
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 500 }));
+  await t.resolves(fc.assert(property, { numRuns: 500 }));
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { formatDuration, humanDuration, parseDuration } from './duration.ts';
 import { formatMicroTime, formatTime, parseTime } from './time.ts';
@@ -22,7 +22,7 @@ t.test('go durations', async (t) => {
   for (const bad of ['', '1', 's', '1x', '1h 2m', '.s']) {
     t.equal(parseDuration(bad), undefined, bad);
   }
-  fc.assert(fc.property(fc.integer(), (millis) => parseDuration(formatDuration(millis)) === millis));
+  await fc.assert(fc.property(fc.integer(), (millis) => parseDuration(formatDuration(millis)) === millis));
 });
 
 t.test('ages as kubectl shows them', async (t) => {

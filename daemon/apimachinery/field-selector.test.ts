@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { FieldMatcher, FieldSelectorError, parseFieldSelector } from './field-selector.ts';
 
@@ -34,7 +34,7 @@ t.test('what is formatted parses to the same', async () => {
     operator: fc.constantFrom<'=' | '!='>('=', '!='),
     value: fc.string(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(requirement), (requirements) => {
       const again = parseFieldSelector(new FieldMatcher(requirements).toString());
       return JSON.stringify(again.requirements) === JSON.stringify(requirements);

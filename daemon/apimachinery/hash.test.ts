@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { computeHash, fnv32a, randomSuffix, safeEncodeString, stableStringify } from './hash.ts';
 
@@ -24,7 +24,7 @@ t.test('names', async (t) => {
 });
 
 t.test('stable form is JSON of the same value', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = stableStringify(value);
       return stableStringify(JSON.parse(text)) === text && text.length === JSON.stringify(value).length;

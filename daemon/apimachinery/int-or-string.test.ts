@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { scaledValue } from './int-or-string.ts';
 
@@ -13,7 +13,7 @@ t.test('scaled value', async (t) => {
 });
 
 t.test('rounding up and down differ by at most one and enclose the share', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(1000), fc.nat(100_000), (percent, total) => {
       const up = scaledValue(`${percent}%`, total, true);
       const down = scaledValue(`${percent}%`, total, false);

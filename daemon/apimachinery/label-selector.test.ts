@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import {
   formatLabelSelector,
@@ -101,7 +101,7 @@ t.test('what is formatted parses to the same', async () => {
         operator === 'in' || operator === 'notin' ? values.length : operator === 'exists' || operator === '!' ? 0 : 1;
       return newRequirement(key, operator, operator === 'gt' ? [String(number)] : values.slice(0, count).sort());
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(requirement, { selector: (r) => r.key }), fc.dictionary(word, word), (list, labels) => {
       const sorted = new LabelMatcher([...list].sort((a, b) => (a.key < b.key ? -1 : 1)));
       const again = parseLabelSelector(sorted.toString());

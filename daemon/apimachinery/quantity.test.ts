@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import {
   canonicalQuantity,
@@ -106,7 +106,7 @@ const anyQuantity = fc
   );
 
 t.test('properties', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyQuantity, (quantity) => {
       const again = parseQuantity(quantity.toString());
       // A binary quantity that no suffix fits is written without one, and is read back as a decimal one: 3125000, then 3125k.
@@ -114,7 +114,7 @@ t.test('properties', async () => {
       return again.nanos === quantity.nanos && stable && parseQuantity(again.toString()).equals(quantity);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(anyQuantity, anyQuantity, anyQuantity, (a, b, c) => {
       const associative = a
         .add(b)
@@ -125,7 +125,7 @@ t.test('properties', async () => {
       return associative && inverse && ordered && a.add(b).equals(b.add(a));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(anyQuantity, (quantity) => {
       const back = Quantity.of(quantity.value());
       const distance = back.sub(quantity).nanos * BigInt(quantity.sign);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { readManifests } from './manifests.ts';
 import { decodeText } from './text-file.ts';
@@ -87,7 +87,7 @@ t.test('what is written as YAML or JSON is read back', async (t) => {
     fc.oneof(fc.string(), fc.integer(), fc.boolean()),
     { noNullPrototype: true },
   );
-  t.doesNotThrow(() =>
+  await t.resolves(
     fc.assert(
       fc.property(value, (data) =>
         [writeYaml({ data }), JSON.stringify({ data })].every((text) =>

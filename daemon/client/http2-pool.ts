@@ -167,7 +167,7 @@ export class Http2Pool {
     const picker = this.#picker;
     if (picker.isInformed !== undefined) await picker.isInformed;
     let last: unknown;
-    for (let failures = 0; failures < picker.servers.length; ) {
+    for (let failures = 0; failures < picker.servers.length;) {
       const [server, cert] = [picker.current, this.#options.tls.cert];
       try {
         const session = await connectTo(server, this.#options);

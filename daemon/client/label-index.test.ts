@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { equalJson } from '../apimachinery/json-value.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
@@ -41,7 +41,7 @@ t.test('the indexes find what a scan finds, through updates and deletions', asyn
       );
     });
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 100 }));
+  await t.resolves(fc.assert(property, { numRuns: 100 }));
 });
 
 const web = (name, selector = { matchLabels: { app: 'web' } }) => ({

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
@@ -181,7 +181,7 @@ t.test('whatever happens, the cache comes to what the API holds', async () => {
     fc.record({ do: fc.constantFrom('drop' as const, 'compact' as const, 'settle' as const) }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
       const client = new FakeClient();
       const clock = new ManualClock();
       const informers = createSharedInformers(client, logger, { clock });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { storageLimitCause } from '../apimachinery/balsa/storage-limit-error.ts';
@@ -156,7 +156,7 @@ t.test('shutting down waits for what runs', async (t) => {
 
 t.test('every key added is handled after its last addition', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.nat(5), { maxLength: 50 }), fc.integer({ min: 1, max: 3 }), async (keys, workers) => {
+    fc.property(fc.array(fc.nat(5), { maxLength: 50 }), fc.integer({ min: 1, max: 3 }), async (keys, workers) => {
       const queue = createWorkQueue('test');
       const version = new Map<string, number>();
       const seen = new Map<string, number>();

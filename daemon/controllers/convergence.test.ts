@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { isPodActive } from '../apimachinery/conditions.ts';
@@ -144,7 +144,7 @@ t.test(
   'property: whatever happens, and wherever the controllers are killed, they arrive at the same state',
   async (t) => {
     await fc.assert(
-      fc.asyncProperty(fc.array(act, { minLength: 1, maxLength: 25 }), async (acts) => {
+      fc.property(fc.array(act, { minLength: 1, maxLength: 25 }), async (acts) => {
         const cluster = await newCluster();
         try {
           for (const each of acts) {

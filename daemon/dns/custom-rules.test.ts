@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { customRules } from './custom-rules.ts';
 
@@ -88,7 +88,7 @@ t.test('any text gives only well-formed rules', async () => {
     'template IN A {\nmatch',
     'hosts {\n192.0.2.1',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, plugin, text, (zone, name, rest) => {
       const body = `${name} ${rest}${name.includes('{') ? '\n}' : ''}`;
       const lines = read({ 'a.server': `${zone} {\n${body}\n}`, 'a.override': body })

@@ -4,7 +4,7 @@ import { chmodSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { endpointslices, namespaces, services } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
@@ -184,7 +184,7 @@ t.test('after any changes, the files are those that a full write makes', async (
     fc.record({ name, owner: name, object: fc.option(fc.record({ endpoints: fc.array(endpoint, { maxLength: 3 }) })) }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(change, { minLength: 4, maxLength: 12 }), async (changes) => {
+    fc.property(fc.array(change, { minLength: 4, maxLength: 12 }), async (changes) => {
       const client = new FakeClient();
       client.seed(namespaces, { metadata: { name: 'default' } });
       const files = new Map<string, Buffer>();

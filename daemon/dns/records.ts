@@ -3,7 +3,6 @@ import { isIP } from 'node:net';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { IsReachable } from '../client/endpoint-reachability.ts';
-import { groupBy } from '../lib/group-by.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import { type Answer, isValidName, type NameRecords, reverseNameOf } from './zone-format.ts';
 
@@ -130,7 +129,7 @@ export function serviceRecords(
     return [name, target].every(isValidName) ? [{ name, answers: [{ name, type: 'CNAME', ttl, data: target }] }] : [];
   }
   const endpoints = slices.flatMap((slice) => endpointsOf(slice, domain));
-  const byName = groupBy(endpoints, (endpoint) => endpoint.name);
+  const byName = Map.groupBy(endpoints, (endpoint) => endpoint.name);
   const isHeadless = service.spec?.clusterIP === 'None';
   const targets = isHeadless
     ? (reachableTargets(service, slices, domain, isReachable) ?? endpoints)

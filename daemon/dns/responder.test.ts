@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { decode, encode } from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { endpointslices, services } from '../apimachinery/types/resources.ts';
 import { frame, nextPort, ownAddress, question, TestDns } from './testing/test-dns.ts';
@@ -259,12 +259,12 @@ t.test('no bytes make the responder fail, loop or answer more than was allowed',
     const { length } = await dns.udp([Buffer.from(message), marker]);
     return length >= 12 && length <= 1232;
   };
-  await fc.assert(fc.asyncProperty(fc.uint8Array({ maxLength: 600 }), check), { numRuns: 2000 });
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 600 }), check), { numRuns: 2000 });
   // Damage in otherwise right queries gets further.
   const base = question('_http._tcp.many.default.svc.cluster.local', 'SRV', { udpPayloadSize: 4096 });
   const damage = fc.array(fc.tuple(fc.nat(base.length - 1), fc.nat(255)), { minLength: 1, maxLength: 6 });
   await fc.assert(
-    fc.asyncProperty(damage, fc.nat(base.length), async (changes, cut) => {
+    fc.property(damage, fc.nat(base.length), async (changes, cut) => {
       const message = Buffer.from(base.subarray(0, cut === 0 ? base.length : cut));
       for (const [offset, value] of changes) if (offset < message.length) message[offset] = value;
       message[2] = 1;

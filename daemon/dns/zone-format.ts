@@ -97,7 +97,7 @@ export const encodeZoneFile = (names: readonly NameRecords[]): Buffer =>
 /** The blocks of a file by their names in wire format. Throws if it is damaged. */
 export function blocksOf(file: Buffer): Map<string, Buffer> {
   const blocks = new Map<string, Buffer>();
-  for (let at = 0; at < file.length; ) {
+  for (let at = 0; at < file.length;) {
     const nameEnd = at + 1 + file[at]!;
     const end = nameEnd + 4 + file.readUInt32BE(nameEnd);
     if (end > file.length) throw new Error('a zone file is cut short');

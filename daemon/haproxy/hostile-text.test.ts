@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { gatewayRouting } from '../gateway/routing.ts';
 import { honouredAnnotations } from '../ingress/annotations.ts';
@@ -33,13 +33,15 @@ const hostile = fc
 /** Mostly text that validation lets through, so that the encoding is reached. */
 const after = (...starts: string[]) => fc.tuple(fc.constantFrom(...starts), hostile).map((parts) => parts.join(''));
 
+const userNames = await fc.sample(hostile, { seed, numRuns: 400 });
+
 const references = {
   service: (key) =>
     key === 'n/s' ? { metadata: { namespace: 'n', name: 's' }, spec: { ports: [{ port: 80 }] } } : undefined,
   slicesOf: () => [],
   configMap: () => undefined,
   secret: (key) => {
-    const names = fc.sample(hostile, { seed: seed + key.length, numRuns: 40 });
+    const names = userNames.slice(40 * (key.length % 10)).slice(0, 40);
     const auth = names.map((name, index) => `${name}:${index % 2 ? 'abJnggxhB/yWI' : '{PLAIN}x'}`).join('\n');
     return { metadata: {}, data: { auth: Buffer.from(auth).toString('base64') } };
   },
@@ -143,7 +145,7 @@ t.test('HAProxy accepts any snippet', async (t) => {
       block.replace('%', () => form).replaceAll('@', () => `"${text.replace(/["\\]/g, '\\$&')}"`),
     );
   const paths = [{ backend: { service: { name: 's', port: { number: 80 } } } }];
-  const ingresses = fc.sample(snippet, { seed, numRuns: 300 }).map((text, index) => ({
+  const ingresses = (await fc.sample(snippet, { seed, numRuns: 300 })).map((text, index) => ({
     metadata: {
       namespace: 'n',
       name: `h${index}`,
@@ -204,7 +206,7 @@ t.test('HAProxy accepts any route, also one that no schema has checked', async (
     hostnames: rarely(fc.tuple(name), junk),
     rules: rarely(fc.tuple(rule), junk),
   });
-  const routes = fc.sample(spec, { seed, numRuns: 3000 }).map((one, index) => ({
+  const routes = (await fc.sample(spec, { seed, numRuns: 3000 })).map((one, index) => ({
     kind: index % 3 ? 'HTTPRoute' : 'GRPCRoute',
     metadata: { namespace: 'n', name: `r${index}` },
     spec: one,
@@ -245,7 +247,7 @@ t.test('a regular expression matches the same after it is written again', async 
     { maxLength: 7 },
   );
   const subject = fc.string({ unit: fc.constantFrom(...'ab/.-1 "\'#'), maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, fc.array(subject, { minLength: 10 }), (parts, subjects) => {
       let source: string;
       try {

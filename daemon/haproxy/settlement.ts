@@ -6,7 +6,6 @@
  * 3. if a Gateway's route has the site and does not share it, that Gateway's older routes of less specific hosts, which get the
  *    requests that the site's routes do not match.
  */
-import { groupBy } from '../lib/group-by.ts';
 import { socketName } from './encoding.ts';
 import {
   areSameTenant,
@@ -53,7 +52,7 @@ export function withoutTakeovers<R extends Route>(routes: readonly R[]): Settlem
   const olderWildcards = new Map<string, Route[]>();
   // Wildcards are settled before the names below them.
   const specificity = (key: string): number => (key.startsWith(anyHost) ? key.indexOf(' ') : 300);
-  for (const [key, site] of [...groupBy(routes, siteKey)].sort(([a], [b]) => specificity(a) - specificity(b))) {
+  for (const [key, site] of [...Map.groupBy(routes, siteKey)].sort(([a], [b]) => specificity(a) - specificity(b))) {
     site.sort(bySeniority);
     const { served, wildcards } = settleSite(withSharing(site), lessSpecificRoutes(site[0]!, settled), problems);
     for (const [index, route] of site.entries()) results.set(route, served[index]);

@@ -1,6 +1,5 @@
 /** Merges the routings of Ingresses and Gateways, so that no namespace gets another's requests or replaces its certificates. */
 
-import { groupBy } from '../lib/group-by.ts';
 import { beforeUpgrade } from './host-record.ts';
 import { areSameTenant, nameOf, namespaceOf, sharesWith, sharingAdvice } from './host-sharing.ts';
 import {
@@ -38,7 +37,7 @@ function ownCertificates(
   sites: ReadonlyMap<string, readonly Route[]>,
   problems: Problem[],
 ): Certificate[] {
-  const named = groupBy(
+  const named = Map.groupBy(
     certificates.flatMap((one) => one.names.map((host) => ({ ...one, host, arrivedAt: one.arrivals?.[host] }))),
     siteKey,
   );
@@ -123,7 +122,7 @@ function withFallThrough(
 /** One for each object that has lost a route. */
 function conflictsOf({ routes, problems }: Settlement<Route>): Conflict[] {
   const served = new Set(routes.map(({ owner }) => owner));
-  return [...groupBy(problems, ({ owner }) => ownerKey(owner))].map(([key, [first]]) => ({
+  return [...Map.groupBy(problems, ({ owner }) => ownerKey(owner))].map(([key, [first]]) => ({
     key,
     message: first!.message.slice(0, 1000),
     isTotal: !served.has(first!.owner),
@@ -134,7 +133,7 @@ function conflictsOf({ routes, problems }: Settlement<Route>): Conflict[] {
 export function mergeRoutings(all: readonly Routing[]): Routing & { readonly conflicts: readonly Conflict[] } {
   const settlement = withoutTakeovers(all.flatMap((one) => one.routes));
   const problems = [...settlement.problems];
-  const sites = groupBy(settlement.routes, siteKey);
+  const sites = Map.groupBy(settlement.routes, siteKey);
   const certificates = all.flatMap((one) => one.certificates);
   for (const site of sites.values()) site.sort(bySeniority);
   return {

@@ -3,7 +3,6 @@ import type { Silence } from '../../proto/generated/balsa/control/v1/control.ts'
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { groupBy } from '../lib/group-by.ts';
 import { inTimeSlices } from '../lib/time-slices.ts';
 import { lostNodeKind, type Observation, type Problem } from './problem.ts';
 import type { ObjectFacts, ObjectRule, ServerFacts, Source } from './rule.ts';
@@ -36,14 +35,14 @@ const ownerOf = ({ namespace, node }: Problem): Scope => (node ? { node } : name
 /** Silenced problems have bounds of their own, or a namespace's five silences would hide its next problem. */
 function bounded({ problems, unseen }: Judgement, silences: readonly Silence[]): Judgement {
   const distinct = [
-    ...groupBy(
+    ...Map.groupBy(
       problems.toSorted((a, b) => rankOf(a) - rankOf(b)),
       ({ id }) => id,
     ).values(),
   ].map(([first, second]): Problem => ({ ...(first!.kind === lostNodeKind && second), ...first! }));
   const cut: Scope[] = [];
   const kept = [
-    ...groupBy(distinct, (one) => JSON.stringify([ownerOf(one), isSilenced(one, silences)])).values(),
+    ...Map.groupBy(distinct, (one) => JSON.stringify([ownerOf(one), isSilenced(one, silences)])).values(),
   ].flatMap((all) => {
     const owner = ownerOf(all[0]!);
     const limit = owner.node ? maxProblemsPerOwner.node : owner.namespace ? maxProblemsPerOwner.namespace : Infinity;

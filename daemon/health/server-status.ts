@@ -29,7 +29,7 @@ import { readSilences } from '../cluster/stored-silences.ts';
 import { within } from '../lib/bounded-wait.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { inTurns } from '../lib/group-by.ts';
+import { inTurns } from '../lib/in-turns.ts';
 import { flatMapInTimeSlices } from '../lib/time-slices.ts';
 import { type Judgement, judgeObjects, type ListSource } from './judge.ts';
 import { podsByNode } from './pods-by-node.ts';

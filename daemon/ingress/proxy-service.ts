@@ -16,7 +16,6 @@ import { LazyWatches } from '../haproxy/lazy-watches.ts';
 import { onChange } from '../haproxy/referenced-objects.ts';
 import { listensOn, type NodeReport, servingNodes } from '../haproxy/serving-nodes.ts';
 import { isGlobalUnicast } from '../lib/global-unicast.ts';
-import { groupBy } from '../lib/group-by.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 
@@ -61,7 +60,7 @@ function proxySlices(service: Service, nodes: readonly Node[]): EndpointSlice[] 
   });
   endpoints.sort((a, b) => (a.nodeName < b.nodeName ? -1 : 1));
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Service', name, uid: service.metadata.uid ?? '' }];
-  return [...groupBy(endpoints, ({ slice }) => slice)].map(([slice, members]) => ({
+  return [...Map.groupBy(endpoints, ({ slice }) => slice)].map(([slice, members]) => ({
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',
     metadata: { namespace, name: slice, labels: sliceLabels, ownerReferences },

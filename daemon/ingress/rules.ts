@@ -3,7 +3,6 @@ import type { EntryPoint } from '../apimachinery/balsa/traefik-annotations.ts';
 import type { Ingress } from '../apimachinery/types/networking-v1.ts';
 import { isGuarded, pathKey } from '../haproxy/route-lookup.ts';
 import { type Action, anyHost, type Condition, InvalidValue, type PathMatch } from '../haproxy/routing.ts';
-import { groupBy } from '../lib/group-by.ts';
 import { destination } from './actions.ts';
 import { annotationsOf, settingsOf } from './annotations.ts';
 import { upstreamOf } from './backends.ts';
@@ -50,7 +49,7 @@ const writtenKey = (owner: Ingress, host: string, { text, pathType }: Pick<Writt
 
 /** Among one namespace's expressions of the same length, ingress-nginx tries the last in the alphabet first: `/v1` before `/.*`. */
 function inMatchOrder(rules: readonly Rule[]): Rule[] {
-  const groups = groupBy(rules, ({ owner, host, path }) =>
+  const groups = Map.groupBy(rules, ({ owner, host, path }) =>
     path.type === 'regex' ? `${owner.metadata.namespace} ${host} ${path.length}` : '',
   );
   const byText = ({ written: a }: Rule, { written: b }: Rule): number =>
@@ -193,7 +192,7 @@ class RuleTable {
   #addCanaries(canaries: readonly Ingress[]): void {
     if (canaries.length === 0) return;
     const root = { text: '/', pathType: 'Prefix' };
-    const mains = groupBy(this.#rules, ([, { owner, host, path, written }]) =>
+    const mains = Map.groupBy(this.#rules, ([, { owner, host, path, written }]) =>
       written ? writtenKey(owner, host, written) : keyOf(owner, host, path),
     );
     for (const owner of canaries) {

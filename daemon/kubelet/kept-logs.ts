@@ -8,7 +8,6 @@ import { ContainerState } from '../../proto/generated/cri/runtime/v1/api.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { createIn, namesIn } from '../host/files.ts';
 import { ifMissing } from '../lib/errors.ts';
-import { groupBy } from '../lib/group-by.ts';
 import type { RuntimeContainer } from './pods/pod-runtime.ts';
 import { readLogTail } from './server/cri-log.ts';
 
@@ -36,7 +35,7 @@ function failedRuns(pod: Pod, containers: readonly RuntimeContainer[]): RuntimeC
       !stoppedCodes.includes(status.exitCode) ||
       status.reason === 'OOMKilled' ||
       Boolean(pod.status?.reason));
-  return [...groupBy(containers, ({ name }) => name).values()].flatMap((runs) => runs.find(hasFailed) ?? []);
+  return [...Map.groupBy(containers, ({ name }) => name).values()].flatMap((runs) => runs.find(hasFailed) ?? []);
 }
 
 /** File names begin with the time of the run's end. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { argv, commaList } from './argv.ts';
 
@@ -19,7 +19,7 @@ t.test('a value is never an option', async (t) => {
   for (const build of builders) t.throws(build, { message: /^"-V" would be read as an option/ });
   t.throws(() => argv`--name=${'a\0b'}`, { message: /zero byte/ });
   const text = fc.string({ unit: fc.constantFrom('-', ' ', '\n', 'a', '=', '"') });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (value, operand) => {
       const build = () => argv`--name=${value} ${operand}`;
       if (operand.startsWith('-')) t.throws(build, { message: /as an option/ });

@@ -58,7 +58,7 @@ export function sleepUnlessAborted(
   });
 }
 
-/** Aborts with `signal`, or after `ms`. Node 20 may collect an `AbortSignal.timeout` that only `AbortSignal.any` refers to. */
+/** Aborts with `signal`, or after `ms`. The reason then says how long that was. */
 export function withTimeout(signal: AbortSignal, ms: number): AbortSignal {
   const timeout = new AbortController();
   setTimeout(() => timeout.abort(new Error(`timed out after ${ms / 1000} s`)), ms).unref();

@@ -8,9 +8,10 @@ import { finished, type Readable, Transform, type Writable } from 'node:stream';
 const coalescedBytes = 512 * 1024;
 const coalescedChunks = new WeakSet<Buffer>();
 
-/** Frees a chunk that nothing else uses, which leaves it empty. A view of a larger buffer stays, as does everything on Node.js 20. */
+/** Frees a chunk that nothing else uses, which leaves it empty. A view of a larger buffer stays. */
 export function freeChunk(chunk: Buffer): void {
   const memory: ArrayBufferLike & { transfer?(length: number): unknown } = chunk.buffer;
+  // Shared memory cannot be transferred.
   if (chunk.length > 0 && chunk.length === memory.byteLength) memory.transfer?.(0);
 }
 

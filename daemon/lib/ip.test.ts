@@ -1,6 +1,6 @@
 import { deepStrictEqual, equal } from 'node:assert/strict';
 import { BlockList, isIP } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import {
   addressBytes,
@@ -82,7 +82,7 @@ t.test('the canonical text is that of the URL parser, and parses back to the sam
     deepStrictEqual(parseIp(formatIp(ip)), ip);
     equal(bytesToNumber(addressBytes(text)), ip.value);
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 500 }));
+  await t.resolves(fc.assert(property, { numRuns: 500 }));
 });
 
 t.test("IpRange, Prefix and Node's BlockList agree on what a CIDR contains", async (t) => {
@@ -102,7 +102,7 @@ t.test("IpRange, Prefix and Node's BlockList agree on what a CIDR contains", asy
     equal(range.contains(flipped), isHostBit);
     equal(prefixContains(prefix, formatIp(flipped)), isHostBit);
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 500 }));
+  await t.resolves(fc.assert(property, { numRuns: 500 }));
 });
 
 t.test('the parsers do not throw on damaged text', async (t) => {
@@ -113,5 +113,5 @@ t.test('the parsers do not throw on damaged text', async (t) => {
     equal(parseCidr(`${text}/8`) !== undefined, isIP(text) !== 0);
     parsePrefix(text);
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 1000 }));
+  await t.resolves(fc.assert(property, { numRuns: 1000 }));
 });

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Node, Service, ServiceSpec } from '../apimachinery/types/core-v1.ts';
 import { events, nodes, services } from '../apimachinery/types/resources.ts';
@@ -36,7 +36,7 @@ t.test('what is no pool is refused by name', async (t) => {
 
 t.test('the node that answers for an address changes only when it goes', async () => {
   const names = fc.uniqueArray(fc.stringMatching(/^[a-z]{1,6}$/), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.ipV4(), names, fc.nat(), (address, nodes, pick) => {
       const [chosen] = succession(address, nodes);
       const gone = nodes[pick % nodes.length];

@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { events, nodes, services } from '../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
@@ -114,7 +114,7 @@ t.test('a port stays with the Service that has it', async (t) => {
     { type: 'ClusterIP', externalIPs: ['192.0.2.1'] },
   ])
     t.match(assign([service('new', [80]), service('z-holder', [80], spec)])[0], conflict);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.subarray([80, 81, 82], { minLength: 1 }), { minLength: 1 }), (wishes) => {
       const all = wishes.map((ports, index) => service(`s${index}`, ports));
       const results = assign(all);

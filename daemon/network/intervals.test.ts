@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { addressBytes, parsePrefix, prefixContains } from '../lib/ip.ts';
 import { intervalElements, mergeRanges, rangesOfAddresses, subtractRanges } from './intervals.ts';
@@ -9,7 +9,7 @@ const ip = fc.tuple(octet, octet, octet, octet).map((octets) => octets.join('.')
 const prefix = fc.tuple(ip, fc.integer({ min: 0, max: 32 })).map(([address, length]) => `${address}/${length}`);
 
 t.test('intervals are sorted, apart and cover what the prefixes cover', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(prefix, { minLength: 1, maxLength: 12 }), ip, (texts, probe) => {
       const prefixes = texts.map((text) => parsePrefix(text)!);
       const { keys, elementFlags } = intervalElements(prefixes);
@@ -25,7 +25,7 @@ t.test('intervals are sorted, apart and cover what the prefixes cover', async ()
 });
 
 t.test('a block without its exceptions holds what it should', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(prefix, fc.array(prefix, { maxLength: 5 }), ip, (block, except, probe) => {
       const left = subtractRanges(
         parsePrefix(block)!,
@@ -42,7 +42,7 @@ t.test('a block without its exceptions holds what it should', async () => {
 });
 
 t.test('addresses as ranges are the addresses, merged', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ip, { maxLength: 40 }), (ips) => {
       const singly = ips.map(addressBytes).map((bytes) => ({ first: bytes, last: bytes }));
       return JSON.stringify(rangesOfAddresses(ips)) === JSON.stringify(mergeRanges(singly));

@@ -7,7 +7,6 @@ import { fileSystemUsage } from '../host/file-system-usage.ts';
 import { SlowSyncs, slowSyncSeconds } from '../host/slow-syncs.ts';
 import { loneRenewMs } from '../kubelet/node/node-lease.ts';
 import { DiskHealth, diskAdvice, slowWriteMs, writeBlock, writeBlockIsolated } from '../lib/disk-health.ts';
-import { groupBy } from '../lib/group-by.ts';
 import type { Logger } from '../lib/logger.ts';
 import { every } from '../lib/periodic.ts';
 
@@ -84,7 +83,7 @@ export function watchDisks(
     return faults.length === 0 ? undefined : `${faults.join('; ')} -> ${diskAdvice}`;
   };
   const timer = every(checkIntervalMs, { logger, isAligned: true }, () => {
-    const byDevice = groupBy(directories, (name) => deviceOf(pathOf(name)));
+    const byDevice = Map.groupBy(directories, (name) => deviceOf(pathOf(name)));
     byDevice.delete('');
     disks = [...byDevice.values()].map((names) => ({ names, health: healthOf.get(names[0]!)! }));
     slowSyncs.record(

@@ -1,5 +1,5 @@
 // Each part of an agent that reads the network view has to come to the same result as with whole objects.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { publicKeyAnnotation, relaysAnnotation } from '../apimachinery/balsa/network-encryption.ts';
 import { brokenPathsCondition, routingAnnotation } from '../apimachinery/balsa/pod-network.ts';
@@ -25,7 +25,7 @@ import { wireguardInputsOf } from '../network/wireguard/node-report.ts';
 import { wireguardPeers } from '../network/wireguard/peers.ts';
 import { healthCheckOf, serviceRules } from '../proxy/service-port-rules.ts';
 
-const cluster = fc.infiniteStream(fc.nat(99)).map((numbers) => {
+const cluster = fc.iterator(fc.nat(99), { minLength: Number.POSITIVE_INFINITY }).map((numbers) => {
   const any = (...values) => values[numbers.next().value % values.length];
   const four = (make) => [1, 2, 3, 4].map(make);
   const time = () => any('2026-01-01T00:00:00Z', '2026-01-02T00:00:00Z');
@@ -209,7 +209,7 @@ const inView = (objects) =>
 const textOf = (result) =>
   JSON.stringify(result, (_key, value) => (value instanceof Map ? [...value] : (value?.metadata?.name ?? value)));
 
-const samples = fc.sample(cluster, { numRuns: 100 }).map((objects) => [objects, inView(objects)]);
+const samples = (await fc.sample(cluster, { numRuns: 100 })).map((objects) => [objects, inView(objects)]);
 for (const [name, use] of Object.entries(users)) {
   t.test(name, async (t) => {
     const results = samples.map((sample) => sample.map((objects) => textOf(use(objects))));

@@ -9,6 +9,7 @@ import { givenOptions } from '../config/sources.ts';
 import { createLogger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
+import { hasTuningFlags } from '../lib/v8/v8-flags.ts';
 import { nodeComponents } from './components.ts';
 import { startNode } from './node.ts';
 
@@ -36,7 +37,12 @@ t.test('the young generation is sized by the role that a node joined with, not b
     return { flags: setFlags.mock.calls.flatMap((call) => call.arguments), observers: observe.mock.callCount() };
   };
   t.ok(config.role.includes('server'));
-  t.same(await startAs('agent'), { flags: ['--semi-space-growth-factor=1'], observers: 0 });
-  t.same(await startAs('server'), { flags: [], observers: 1 });
-  t.same(await startAs('server'), { flags: [], observers: 1 }, 'a second start in the process adds none');
+  const agentFlags = [
+    '--semi-space-growth-factor=1',
+    ...(hasTuningFlags ? ['--invocation-count-for-maglev=10000'] : []),
+  ];
+  const serverFlags = hasTuningFlags ? ['--external-memory-accounted-in-global-limit'] : [];
+  t.same(await startAs('agent'), { flags: agentFlags, observers: 0 });
+  t.same(await startAs('server'), { flags: serverFlags, observers: 1 });
+  t.same(await startAs('server'), { flags: serverFlags, observers: 1 }, 'a second start in the process adds none');
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
@@ -104,7 +104,7 @@ t.test('change by change leads where starting anew does', async () => {
     fc.record({ kind: fc.constant('no slice' as const), slice: names }),
     fc.record({ kind: fc.constant('rules' as const) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 40 }), (changes) => {
       const table = new ServiceTable(topology);
       const services = new Map<string, Service>();

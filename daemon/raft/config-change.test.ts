@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { ConfigChangeError, ConfigChanger, type ConfigChangeStep, restoreMembership } from './config-change.ts';
 import type { ConfigState } from './message.ts';
@@ -70,7 +70,7 @@ t.test('any joint change, once left, is the same as its steps one at a time', as
     type: fc.constantFrom('addVoter' as const, 'addLearner' as const, 'remove' as const),
     id: fc.integer({ min: 1, max: 6 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), (list) => {
       const joint = trackerOf([1, 2, 3], [4]);
       try {

@@ -7,11 +7,7 @@ import { abortTransfer, appendEntries, broadcastAppend, maybeCommit, sendAppend 
 
 /** Why a proposal was not taken. */
 export type ProposalRefusal =
-  | 'no_leader'
-  | 'not_member'
-  | 'transferring'
-  | 'too_much_uncommitted'
-  | 'config_change_pending';
+  'no_leader' | 'not_member' | 'transferring' | 'too_much_uncommitted' | 'config_change_pending';
 
 export function stepLeader(raft: Raft, received: Message): void {
   if (received.type === 'propose') {

@@ -25,7 +25,7 @@ export function packLog(entries: readonly DiskEntry[]): Buffer {
 export function decodeLog(buffer: ArrayBuffer): DiskEntry[] {
   const packed = Buffer.from(buffer);
   const entries: DiskEntry[] = [];
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const length = packed.readUInt32LE(at + 16);
     entries.push({
       index: packed.readDoubleLE(at),

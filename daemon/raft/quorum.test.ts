@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { jointCommitted, jointVote, majorityCommitted, majorityVote } from './quorum.ts';
 
@@ -6,7 +6,7 @@ const members = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 })
 const indexes = fc.array(fc.nat(20), { minLength: 10, maxLength: 10 });
 
 t.test('what a majority has committed is acknowledged by a majority, and nothing higher is', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       members.filter((ids) => ids.length > 0),
       indexes,
@@ -22,7 +22,7 @@ t.test('what a majority has committed is acknowledged by a majority, and nothing
 
 t.test('a vote is won or lost exactly when the missing answers cannot change it', async (t) => {
   const answers = fc.array(fc.option(fc.boolean(), { nil: undefined }), { minLength: 10, maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       members.filter((ids) => ids.length > 0),
       answers,
@@ -39,7 +39,7 @@ t.test('a vote is won or lost exactly when the missing answers cannot change it'
 });
 
 t.test('a joint decision is what both majorities agree on', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(members, members, indexes, (incoming, outgoing, acknowledged) => {
       const voters = { incoming: new Set(incoming), outgoing: new Set(outgoing) };
       const of = (ids: number[]) => majorityCommitted(new Set(ids), (id) => acknowledged[id]!);

@@ -284,7 +284,7 @@ export class Raft {
     const { log } = this;
     if (log.applied >= log.committed) return false;
     const first = Math.max(log.applied + 1, log.firstIndex());
-    for (let low = first; low <= log.committed; ) {
+    for (let low = first; low <= log.committed;) {
       const entries = log.slice(low, log.committed + 1, 16 * 1024 * 1024);
       invariant(entries !== undefined, 'entries are not compacted before they are applied', { low });
       if (entries!.some((entry) => entry.type === 'configChange')) return true;

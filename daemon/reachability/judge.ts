@@ -18,7 +18,6 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
 import type { PathJudge, PathState, PodPath, ReachabilityWatch, UnreachableNodes } from '../client/reachability.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
-import { groupBy } from '../lib/group-by.ts';
 import type { Logger } from '../lib/logger.ts';
 import { guarded, inBackground } from '../lib/uncaught-errors.ts';
 import { probeTcp } from '../transport/tcp-probe.ts';
@@ -79,7 +78,7 @@ export class ReachabilityJudge implements PathJudge {
   }
 
   setPodPaths(paths: readonly PodPath[]): void {
-    this.#podPaths = groupBy(paths, ({ peer }) => peer);
+    this.#podPaths = Map.groupBy(paths, ({ peer }) => peer);
   }
 
   podPathState({ peer, family }: PodPath): PathState {

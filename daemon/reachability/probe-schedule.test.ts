@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { PodPath } from '../client/reachability.ts';
 import { seed } from '../lib/testing/seed.ts';
@@ -94,7 +94,7 @@ function afterHealthyStart(paths?: PodPath[]): Simulation {
 t.test('loss, delay, flaps and stalls lose no node, and delay no verdict on a death after them', async () => {
   const episode = fc.record({ calmMs: fc.nat(9000), dropMs: fc.nat(3000), stallMs: fc.nat(60_000) });
   const layouts = fc.constantFrom([], [ipv4], [ipv4, ipv6]);
-  const dice = fc.infiniteStream(fc.noBias(fc.nat(99)));
+  const dice = fc.iterator(fc.noBias(fc.nat(99)), { minLength: Number.POSITIVE_INFINITY });
   const property = fc.property(layouts, fc.nat(600), fc.array(episode), dice, (paths, roundTripMs, episodes, rolls) => {
     const simulation = afterHealthyStart(paths);
     const lossy = dropping(() => rolls.next().value >= 90);
@@ -109,7 +109,7 @@ t.test('loss, delay, flaps and stalls lose no node, and delay no verdict on a de
     assert.equal(simulation.run(2250 + roundTripMs, dead), 'suspected machine');
     assert.equal(simulation.run(8000, dead), 'lost machine');
   });
-  fc.assert(property, { seed, numRuns: 200 });
+  await fc.assert(property, { seed, numRuns: 200 });
 });
 
 t.test('the verdict on each lasting fault', async (t) => {

@@ -5,7 +5,6 @@
 // A backup's tag `sequence` is higher than those of its volume's backups and of the cluster's
 // snapshots, and a snapshot's is higher than all. A trial restore without `--trial` that wrote last
 // cannot be told from a real restore.
-import { groupBy } from '../lib/group-by.ts';
 import type { Backup, BackupFacts } from './backups.ts';
 
 /** Clocks may differ by this much without an effect. */
@@ -85,7 +84,7 @@ export const takenWith = <T extends Backup>(backups: readonly T[], backup: Backu
 
 /** Leaves out each backup of a group for which `backups` lacks one of the group's volumes. */
 export function completeBackups(backups: readonly Backup[]): Set<Backup> {
-  const operations = groupBy(backups, ({ operation }) => operation);
+  const operations = Map.groupBy(backups, ({ operation }) => operation);
   const isComplete = ({ group, operation }: Backup): boolean =>
     group === undefined || new Set(operations.get(operation)!.map(({ volume }) => volume)).size >= Number(group);
   return new Set(backups.filter(isComplete));

@@ -5,7 +5,6 @@
 //
 // A `series` is one volume's backups, or one incarnation's snapshots, newest first.
 import { randomBytes } from 'node:crypto';
-import { groupBy } from '../lib/group-by.ts';
 import { backupsWithAncestors } from './backup-order.ts';
 import { type Backup, type BackupFacts, shortId } from './backups.ts';
 
@@ -54,7 +53,7 @@ export function prunablePartOf(series: readonly Backup[], operations: ReadonlySe
 }
 
 function endsOf<T extends Backup>(backups: readonly T[], lineOf: (backup: T) => unknown): T[] {
-  const lines = [...groupBy(backups, lineOf).values()];
+  const lines = [...Map.groupBy(backups, lineOf).values()];
   return lines.flatMap((line) => line.filter((backup) => backup === line[0] || areTwins(backup, line[0]!)));
 }
 

@@ -36,7 +36,7 @@ async function problemOf({ repository, probe }: WatchedRun, timeoutMs: number, s
 /** Rejects when the repository is out of reach, or with the signal's reason. */
 export async function watchRepository(run: WatchedRun, times: ProbeTimes, signal: AbortSignal): Promise<never> {
   await sleep(times.firstAfterMs, undefined, { signal });
-  for (let [seen, failuresLeft, timeoutMs] = [0, 0, times.timeoutMs]; ; ) {
+  for (let [seen, failuresLeft, timeoutMs] = [0, 0, times.timeoutMs]; ;) {
     const problem = run.progress() === seen ? await problemOf(run, timeoutMs, signal) : undefined;
     if (problem === undefined || run.progress() !== seen)
       [seen, failuresLeft, timeoutMs] = [run.progress(), allowedFailures, times.busyTimeoutMs];

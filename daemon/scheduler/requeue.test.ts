@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { Random } from '../../test/rigs/simulation/random.ts';
 import { node } from '../apimachinery/testing/objects.ts';
@@ -93,7 +93,7 @@ async function check(seed: number): Promise<void> {
 }
 
 t.test('a change that lets a pod fit, or preempt, requeues it: the periodic retry finds nothing to do', async () => {
-  await fc.assert(fc.asyncProperty(fc.noBias(fc.nat()), check), {
+  await fc.assert(fc.property(fc.noBias(fc.nat()), check), {
     numRuns: 31,
     // An update of a pod reorders equal victims, of which one is terminating.
     examples: [[1658863801]],

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Node, Pod, PodAffinityTerm, PodSpec } from '../apimachinery/types/core-v1.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
@@ -177,7 +177,7 @@ t.test(
     let found = 0;
     let none = 0;
     let preempted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(worlds, ([nodeWishes, podWishes]) => {
         const nodes = nodeWishes.map((wish, i) => makeNode(i, wish));
         let placed: Pod[] = [];

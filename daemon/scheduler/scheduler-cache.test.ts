@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { matchLabels } from '../apimachinery/label-selector.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
@@ -64,7 +64,7 @@ t.test('counts kept up to date are those of counting afresh', async () => {
     fc.record({ do: fc.constant('gone' as const), node: fc.constantFrom('n1', 'n2', 'n3') }),
     fc.record({ do: fc.constant('ask' as const) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const cache = new SchedulerCache();
       const placed = new Map<string, { pod: Pod; node: string; assumed: boolean }>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { pod } from '../apimachinery/testing/objects.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
@@ -121,7 +121,7 @@ t.test('gates, updates and deletions', async (t) => {
 });
 
 t.test('heap', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer()), (numbers) => {
       const heap = new Heap<number>((a, b) => a < b);
       for (const number of numbers) {
@@ -141,7 +141,7 @@ t.test('whatever happens, each pod is in one place, and none is given out twice'
     do: fc.constantFrom('add', 'pop', 'fail', 'reject', 'node', 'delete', 'wait', 'done'),
     name: fc.constantFrom('a', 'b', 'c'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const { clock, queue } = setUp();
       const inFlight = new Set<string>();

@@ -1,4 +1,4 @@
-// Finds tap assertions that accept any value, and `t.spawn`.
+// Finds tap assertions that accept any value, property tests that nothing waits for, and `t.spawn`.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CallExpression } from '@swc/core';
@@ -38,6 +38,12 @@ function valuesNamed(name: string, nodes: readonly SyntaxNode[]): SyntaxNode[] {
 }
 
 function problemOf(call: CallExpression, nodes: readonly SyntaxNode[]): string | undefined {
+  const isStatement = (node: SyntaxNode): boolean =>
+    (node.type === 'ExpressionStatement' && node.expression === call) ||
+    (node.type === 'ArrowFunctionExpression' && node.body === call);
+  if (nameOf(call.callee) === 'fc.assert' && nodes.some(isStatement))
+    return 'await fc.assert: otherwise the test ends before its property has run';
+
   const method = checkedMethod.exec(nameOf(call.callee))?.[1];
   if (method === undefined) return undefined;
   if (method === 'spawn')
@@ -58,7 +64,7 @@ export function assertionProblems(root: string, files: readonly string[]): strin
     .filter((file) => isTestSource(file) && file !== 'test/harness/child-test.ts')
     .flatMap((file) => {
       const text = readFileSync(join(root, file), 'utf8');
-      const nodes = checkedMethod.test(text) ? nodesOf(text) : [];
+      const nodes = checkedMethod.test(text) || text.includes('fc.assert') ? nodesOf(text) : [];
       return nodes
         .filter((node) => node.type === 'CallExpression')
         .flatMap((call) => {

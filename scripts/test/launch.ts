@@ -1,6 +1,5 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { nodeDirectory } from '../../test/stacks/programs.ts';
 import { projectRoot } from '../lib/project-files.ts';
 import type { Job } from './jobs.ts';
 import { bundleFastCheck, bundleTap, precompile, writeBatch } from './precompile.ts';
@@ -29,7 +28,6 @@ const variablesOfStack: Record<Stack, () => Promise<NodeJS.ProcessEnv>> = {
   host: async () => ({}),
   // The archive's Node.js reads the tests' TypeScript itself, and can keep what it compiles. A node's balsad does not get the cache.
   shipped: async () => ({ ...(await shippedStack()), NODE_COMPILE_CACHE: scratchDirectory() }),
-  'node-22': async () => ({ PATH: [nodeDirectory(22), process.env['PATH']].join(delimiter) }),
 };
 
 /** Debian's kubectl stands in where there is no newer one. */

@@ -70,7 +70,7 @@ t.test("a failure's positions are those of the source", async (t) => {
 });
 
 t.test('property tests get the seed of the run', async (t) => {
-  const cwd = t.testdir({ 'a.mjs': "import fc from 'fast-check'; console.log(fc.readConfigureGlobal().seed);" });
+  const cwd = t.testdir({ 'a.mjs': "import * as fc from 'fast-check'; console.log(fc.readConfigureGlobal().seed);" });
   await bundleFastCheck(projectRoot, cwd);
   const env = { BALSA_TEST_SEED: '-7' };
   t.equal(execFileSync(process.execPath, ['a.mjs'], { cwd, env, encoding: 'utf8' }), '-7\n');

@@ -129,7 +129,7 @@ export function writeBatch(outdir: string, files: readonly string[], compiled: (
 export async function bundleFastCheck(root: string, outdir: string): Promise<void> {
   const directory = join(outdir, 'node_modules/fast-check');
   await build({
-    stdin: { contents: `import './scripts/property-seed.mjs'; ${exportsOf('fast-check')}`, resolveDir: root },
+    stdin: { contents: `import './scripts/property-seed.mjs'; export * from 'fast-check';`, resolveDir: root },
     outfile: join(directory, 'index.mjs'),
     bundle: true,
     platform: 'node',

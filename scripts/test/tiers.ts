@@ -4,8 +4,8 @@
 export const tiers = ['quick', 'ci', 'full'] as const;
 export type Tier = (typeof tiers)[number];
 
-/** The Node.js, containerd, HAProxy and RocksDB of a test: this host's, the archive's, or this host's with Node.js 22. */
-export const stacks = ['host', 'shipped', 'node-22'] as const;
+/** The Node.js, containerd, HAProxy and RocksDB of a test: this host's or the archive's. */
+export const stacks = ['host', 'shipped'] as const;
 export type Stack = (typeof stacks)[number];
 
 const below = (folder: string, names: string): string[] => names.split(' ').map((name) => `${folder}/${name}`);
@@ -58,7 +58,7 @@ export const paths = {
   shippedStack: ['test/integration/', ...below('test/rigs', 'differential/ simulation/')],
   /** The exceptions: installations that use the host's programs, and tests that choose their stack. */
   hostStack: below('test/integration', 'installation/ kubelet/host-containerd. kubelet/power-cuts.'),
-  /** The full run repeats these on the other stacks, because Balsa configures containerd and HAProxy by their version. */
+  /** The full run repeats these on the other stack, because Balsa configures containerd and HAProxy by their version. */
   everyStack: [
     ...below('test/integration', 'api/large-writes. installation/tour. daemon/restart.'),
     ...below('test/integration/ingress', 'ingress connections. long-requests.'),

@@ -10,7 +10,7 @@ const maxLinks = 40;
 export function requireTrustedOwners(path: string): void {
   const remaining = path.split('/');
   let directory = '/';
-  for (let links = 0; remaining.length > 0; ) {
+  for (let links = 0; remaining.length > 0;) {
     const current = join(directory, remaining.shift()!);
     const status = lstatSync(current);
     if (status.uid !== 0 && status.uid !== process.getuid!())

@@ -1,6 +1,6 @@
 // The process in which one plug-in runs. balsad starts it (daemon/plugins/spawn.ts) and calls it over descriptor 3.
 
-import { Socket, type SocketConstructorOpts } from 'node:net';
+import { Socket } from 'node:net';
 import { relative } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import type { AdmissionHookName, AdmissionQuestion } from '../../daemon/apimachinery/balsa/plugin-hooks.ts';
@@ -157,8 +157,11 @@ const methods: ProcessMethods = {
 
 // Reading into one buffer, past the stream, saves a quarter of an admission call.
 const [buffer, decoder] = [Buffer.alloc(65_536), new StringDecoder()];
-const onread = { buffer, callback: (length: number) => channel.receive(decoder.write(buffer.subarray(0, length))) };
-const socket = new Socket({ fd: 3, onread } as SocketConstructorOpts).on('close', () => process.exit(0)).resume();
+const callback = (length: number): boolean => {
+  channel.receive(decoder.write(buffer.subarray(0, length)));
+  return true;
+};
+const socket = new Socket({ fd: 3, onread: { buffer, callback } }).on('close', () => process.exit(0)).resume();
 const channel: Channel<HostMethods, ProcessMethods> = new Channel(socket, methods, {
   fd: 3,
   maxLength: 1 << 28,

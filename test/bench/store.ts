@@ -83,7 +83,7 @@ function calls(id: string, name: string, path: string, request: (index: number) 
 /** How many events a `WatchResponse` has: its fields of number 11. */
 function eventsIn(response: Buffer): number {
   let count = 0;
-  for (let at = 0; at < response.length; ) {
+  for (let at = 0; at < response.length;) {
     const tag = response[at++]!;
     if (tag === 0x5a) count++;
     let value = 0;

@@ -301,7 +301,7 @@ export class TestNode {
       }
     }
     own.delete(process.pid);
-    for (let before = -1; before !== own.size; ) {
+    for (let before = -1; before !== own.size;) {
       before = own.size;
       for (const [pid, parent] of parents) if (own.has(parent)) own.add(pid);
     }

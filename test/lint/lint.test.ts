@@ -190,6 +190,9 @@ t.test('an assertion must be able to fail', async (t) => {
     'throws(a, RangeError)',
   ])
     t.equal(found(call), '', call);
+  for (const call of ['ok(a); fc.assert(b)', 'doesNotThrow(() => fc.assert(b))'])
+    t.match(found(call), /await fc.assert/);
+  t.equal(found('ok(a); await fc.assert(b); await t.resolves(fc.assert(b))'), '');
 });
 
 t.test('new C++ is formatted and tidy; old C++ is left alone', async (t) => {

@@ -3,7 +3,6 @@ import { isNodeReady } from '../../../daemon/apimachinery/conditions.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, pods, services } from '../../../daemon/apimachinery/types/resources.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { httpsUrl } from '../../../daemon/lib/host-port.ts';
 import { parseIp } from '../../../daemon/lib/ip.ts';
 import { isServer, k3sArgsOf, k3sValuesOf } from '../export/settings.ts';
@@ -82,7 +81,7 @@ function joinSteps(
       nodes: [keyOf(first)],
       commands: [`sudo balsactl token create --role ${role}`],
     },
-    ...[...groupBy(joining, commandFor)].map(([command, alike]) => ({
+    ...[...Map.groupBy(joining, commandFor)].map(([command, alike]) => ({
       what: `Join as ${role}`,
       nodes: alike.map(keyOf),
       commands: [command],

@@ -12,7 +12,6 @@ import {
   roles,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { pollUntil } from '../../../daemon/lib/retry.ts';
 import { showLine } from '../../output/progress.ts';
 import { describeObject, type Survey } from '../check/finding.ts';
@@ -62,7 +61,7 @@ async function judge(
   faultOf: (old: TypedObject, now: KubernetesObject | undefined) => string | undefined,
 ): Promise<Judged[]> {
   const judged: Judged[] = [];
-  for (const [type, ofType] of groupBy(objects, (one) => one.type)) {
+  for (const [type, ofType] of Map.groupBy(objects, (one) => one.type)) {
     // The list can fail, because a conversion webhook may not be running yet.
     const found = await target.list(type).then((all) => new Map(all.map((one) => [keyOf(one), one])), errorMessage);
     for (const old of ofType) {

@@ -39,7 +39,7 @@ async function listPages(
   first: Record<string, string>,
 ): Promise<KubernetesObject[]> {
   const objects: KubernetesObject[] = [];
-  for (let query = first; ; ) {
+  for (let query = first; ;) {
     const search = new URLSearchParams({ limit: String(pageSize), ...query });
     const { items, metadata } = await api.json<ObjectList<KubernetesObject>>(
       `${pathOf(type)}/${type.resource}?${search}`,

@@ -1,7 +1,6 @@
 // Which of an old node's images go to which nodes.
 import type { Pod, PodSpec } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { fullImageName } from '../../../daemon/kubelet/images/reference.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import type { OldImage } from './old-store.ts';
 
 /** A pod, or the template of a workload. */
@@ -47,7 +46,7 @@ export function planImages(
   allNodes: readonly string[],
   successor: string | undefined,
 ): PlannedImage[] {
-  const usesByName = groupBy(users.flatMap(usesOf), ({ name }) => name);
+  const usesByName = Map.groupBy(users.flatMap(usesOf), ({ name }) => name);
   const planned = images.flatMap((image) => {
     const uses = usesByName.get(image.name) ?? [];
     const isUsed = uses.length > 0;

@@ -3,7 +3,6 @@ import { uncovered } from '../../../daemon/api/authorization/policy-rule.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import type { PolicyRule } from '../../../daemon/apimachinery/types/rbac-v1.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { describeObject } from '../export-file.ts';
 import type { Fates } from '../fates.ts';
 import {
@@ -66,7 +65,7 @@ function missingRights(owned: readonly PolicyRule[], wanted: readonly PolicyRule
     );
     const verbsOf = (rules: readonly PolicyRule[]): string =>
       [...new Set(rules.flatMap(({ verbs }) => verbs))].sort().join();
-    return [...groupBy(groupBy(missing, targetOf), ([, rules]) => verbsOf(rules))]
+    return [...Map.groupBy(Map.groupBy(missing, targetOf), ([, rules]) => verbsOf(rules))]
       .map(
         ([verbs, targets]) =>
           `${verbs} ${targets
@@ -82,7 +81,7 @@ function missingRights(owned: readonly PolicyRule[], wanted: readonly PolicyRule
 }
 
 function grantsMissingIn(others: readonly Grant[], grants: readonly Grant[], verb: string): string[] {
-  const bySubject = groupBy(others, ({ subject }) => subject);
+  const bySubject = Map.groupBy(others, ({ subject }) => subject);
   return grants.flatMap(({ subject, namespace, role, rules }) => {
     const owned = [subject, ...groupsOf(subject)]
       .flatMap((name) => bySubject.get(name) ?? [])

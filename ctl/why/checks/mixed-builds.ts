@@ -2,7 +2,6 @@
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { type Finding, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Walk } from '../walk.ts';
@@ -34,7 +33,7 @@ function buildsOf(pod: Pod, facts: Facts): Build[] {
 
 /** `pods`: the active pods of a ReplicaSet, StatefulSet or DaemonSet. */
 export function checkBuilds(workload: KubernetesObject, pods: readonly Pod[], walk: Walk): Finding[] {
-  const imageIds = groupBy(
+  const imageIds = Map.groupBy(
     pods.flatMap(({ status }) => status?.containerStatuses?.filter(({ imageID }) => imageID) ?? []),
     ({ name }) => name,
   );
@@ -42,12 +41,12 @@ export function checkBuilds(workload: KubernetesObject, pods: readonly Pod[], wa
   if (!walk.facts.thorough || !differ) return [];
 
   // A rollout is about to replace the pods of an earlier revision.
-  const scopes = groupBy(
+  const scopes = Map.groupBy(
     pods.flatMap((pod) => buildsOf(pod, walk.facts)),
     ({ pod, scope }) => `${pod.metadata.labels?.['controller-revision-hash']} ${scope}`,
   );
   return [...scopes.values()].flatMap((builds): Finding[] => {
-    const byDigest = groupBy(builds, ({ digest }) => digest);
+    const byDigest = Map.groupBy(builds, ({ digest }) => digest);
     if (byDigest.size < 2) return [];
     const { container, image } = builds[0]!;
     const evidence = [...byDigest].map(

@@ -8,7 +8,6 @@ import { hasCompleted, isAtWork } from '../../../daemon/health/rules/pod-trouble
 import { podGraceMs, startingMs } from '../../../daemon/health/rules/progress.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import { isSlowToStop, servicesWaitingFor, withoutEndpoint } from '../../../daemon/health/rules/slow-stop.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, nameOf } from '../explanation.ts';
@@ -168,7 +167,7 @@ export function followPods(pods: readonly Pod[], { facts, follow }: Walk): Cause
     facts.thorough && silentShimEvent(pod, facts)?.message,
     facts.thorough && [openWarnings(pod, facts).map(({ reason }) => reason), podInfoOf(pod).claims],
   ];
-  const groups = groupBy(pods, (pod) => likenessOf(pod, facts) + spaceLikenessOf(pod) + risksOf(pod).join());
+  const groups = Map.groupBy(pods, (pod) => likenessOf(pod, facts) + spaceLikenessOf(pod) + risksOf(pod).join());
   const born = ({ metadata }: Pod): string => `${metadata.creationTimestamp} ${metadata.name}`;
   return [...groups.values()].flatMap((group) => {
     const oldest = group.reduce((a, b) => (born(b) < born(a) ? b : a));

@@ -2,7 +2,6 @@ import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { ContainerPort, Pod, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { type Finding, type Remedy, warning } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { portOrigins } from '../implausible/ports.ts';
@@ -161,7 +160,7 @@ export function checkTargetPorts(service: Service, pods: readonly Pod[], walk: W
   // Clients of a headless Service connect to whatever port they like.
   if (service.spec.clusterIP === 'None') return [];
   const ready = pods.filter((pod) => isKnownReady(pod, walk.facts));
-  const byController = groupBy(ready, (pod) => controllerOf(pod)?.uid ?? pod.metadata.uid);
+  const byController = Map.groupBy(ready, (pod) => controllerOf(pod)?.uid ?? pod.metadata.uid);
   const samples = [...byController.values()].slice(0, maxSamples).map(([first]) => first!);
   return (service.spec.ports ?? []).flatMap((port) =>
     pods.some((pod) => targetPortIn(pod, port) !== undefined)

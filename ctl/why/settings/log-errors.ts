@@ -2,7 +2,6 @@
 
 import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import type { Facts } from '../facts.ts';
 import { hideSecretValues } from '../secret-values.ts';
 import type { Walk } from '../walk.ts';
@@ -58,7 +57,7 @@ export function repeatedLines(pod: Pod, { name }: Container, facts: Facts): stri
     time: Date.parse(line.split(' ', 1)[0]!),
     text: line.slice(line.indexOf(' ') + 1),
   }));
-  return [...groupBy(entries, ({ text }) => shapeOf(text)).values()].flatMap((same) => {
+  return [...Map.groupBy(entries, ({ text }) => shapeOf(text)).values()].flatMap((same) => {
     const pausesMs = same.slice(1).map(({ time }, index) => time - same[index]!.time);
     const { time, text } = same.at(-1)!;
     return same.length >= 3 && facts.now - time < 2 * Math.max(...pausesMs) + 10_000 ? text : [];

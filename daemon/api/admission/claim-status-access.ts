@@ -1,6 +1,5 @@
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type { ResourceClaim, ResourceClaimStatus } from '../../apimachinery/types/resource-v1.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { type AuthorizerChain, forbiddenError } from '../authorization/authorizer.ts';
 import { associatedNodeOf } from '../authorization/service-account-user.ts';
 import { refuseInvalid } from '../registry/write-request.ts';
@@ -8,7 +7,7 @@ import type { AdmissionPlugin } from './admission.ts';
 
 /** The drivers of which an entry of `status.devices` is added, changed or removed. */
 function changedDrivers(status: ResourceClaimStatus, old: ResourceClaimStatus): string[] {
-  const [now, before] = [status, old].map(({ devices = [] }) => groupBy(devices, ({ driver }) => driver));
+  const [now, before] = [status, old].map(({ devices = [] }) => Map.groupBy(devices, ({ driver }) => driver));
   const drivers = new Set([...now!.keys(), ...before!.keys()]);
   return [...drivers].filter((driver) => !equalJson(now!.get(driver), before!.get(driver))).sort();
 }

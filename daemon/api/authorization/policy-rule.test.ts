@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { ruleAllows, uncovered } from './policy-rule.ts';
 import { rule, urls } from './rules.ts';
@@ -69,7 +69,7 @@ t.test('what a covered rule allows, an owned rule allows', async (t) => {
       (request) => !ruleAllows(wanted, request) || completed.some((each) => ruleAllows(each, request)),
     );
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await t.resolves(fc.assert(property));
 });
 
 t.test('a small role of a billion permissions is refused, and a large ordinary one compared', async (t) => {

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { bytesOf, byteText, byteTextOf, joinBytes, readByteText } from './byte-text.ts';
 
 const anyText = fc.oneof(fc.string(), fc.string({ unit: 'binary' }), fc.constant('Ünï • 木'));
 
 t.test('a byte text is the UTF-8 of its text, a character for each byte', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyText, (text) => {
       const utf8 = Buffer.from(text);
       const bytes = byteText(text);
@@ -17,7 +17,7 @@ t.test('a byte text is the UTF-8 of its text, a character for each byte', async 
 });
 
 t.test('texts and bytes are joined in order', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(anyText, fc.boolean())), (parts) => {
       const given = parts.map(([text, asBytes]) => (asBytes ? Buffer.from(text) : byteText(text)));
       const length = given.reduce((sum, part) => sum + part.length, 0);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Resource } from '../../apimachinery/resource.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
@@ -27,7 +27,7 @@ const gcm = (name: string, byte: number) => `aesgcm: {keys: [{name: ${name}, sec
 
 t.test('what is sealed opens again, with its own key and path alone', async (t) => {
   for (const make of [aesGcm, aesCbc]) {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array(), fc.string(), (bytes, path) => {
         const value = Buffer.from(bytes);
         const key = Buffer.from(path);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Asking, Flow, FlowCounts } from './flow.ts';
 import { PriorityLevel, type SeatPool } from './priority-level.ts';
@@ -63,7 +63,7 @@ t.test('who asks little does not wait behind who asks much', async (t) => {
 
 t.test('never more seats than there are, and none is lost', async () => {
   const step = fc.record({ level: fc.nat(2), leaves: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const pool = { limit: 12, committed: 0 };
       const levels = [levelOf(pool, 'a', 1, 50, 4), levelOf(pool, 'b', 2, 100, 4), levelOf(pool, 'c', 1, 0, 4)];

@@ -166,7 +166,7 @@ export class Segment implements Span {
         await file.read(block, 0, block.length, rows[row + 1]!);
         return decodeBlock(block, isWanted);
       };
-      for (let next = 0; next < found.length; ) {
+      for (let next = 0; next < found.length;) {
         const first = next;
         for (let bytes = 0; next < found.length && next - first < batch.blocks && bytes < batch.bytes; next++)
           bytes += rows[found[next]! + 2]!;

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { mergeRecords } from './timeline.ts';
 
 t.test('however the servers cut their pages, together they give each change once, with the best time', async (t) => {
   const server = fc.record({ from: fc.integer({ min: 1, max: 30 }), pageSize: fc.integer({ min: 2, max: 9 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 30 }), fc.array(server, { minLength: 1, maxLength: 3 }), (last, servers) => {
       const recordsOf = ({ from, pageSize }, index: number, before: number) => {
         const entries = Array.from({ length: last }, (_, i) => i + 1)
@@ -22,7 +22,7 @@ t.test('however the servers cut their pages, together they give each change once
       };
       const query = { horizon: 0, now: 1000, current: undefined, absentAt: undefined, isVisible: () => true };
       const found: unknown[] = [];
-      for (let before = 100, more = true; more; ) {
+      for (let before = 100, more = true; more;) {
         const page = mergeRecords(
           servers.map((each, index) => recordsOf(each, index, before)),
           query,

@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import { type ClientHttp2Session, connect, type OutgoingHttpHeaders, type Settings } from 'node:http2';
 import { request } from 'node:https';
 import { buffer, text } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
@@ -92,26 +92,19 @@ t.test('bodies of any length, many at a time, come back as they were sent', asyn
     response.end();
   };
   await fc.assert(
-    fc.asyncProperty(
-      settings,
-      fc.boolean(),
-      fc.array(fc.tuple(length, fc.boolean())),
-      async (chosen, isWide, calls) => {
-        const session = sessionFor(t, { ...chosen });
-        await once(session, 'connect');
-        if (isWide) session.setLocalWindowSize(1 << 30);
-        const checks: (() => Promise<void>)[] = [];
-        for (const [bytes, inChunks] of calls) {
-          const body = randomBytes(bytes);
-          const { sent, exchange } = await ask(session, post);
-          sent.end(body);
-          checks.push(async () =>
-            assert(body.equals((await Promise.all([buffer(sent), echo(exchange, inChunks)]))[0])),
-          );
-        }
-        await Promise.all(checks.map((check) => check()));
-      },
-    ),
+    fc.property(settings, fc.boolean(), fc.array(fc.tuple(length, fc.boolean())), async (chosen, isWide, calls) => {
+      const session = sessionFor(t, { ...chosen });
+      await once(session, 'connect');
+      if (isWide) session.setLocalWindowSize(1 << 30);
+      const checks: (() => Promise<void>)[] = [];
+      for (const [bytes, inChunks] of calls) {
+        const body = randomBytes(bytes);
+        const { sent, exchange } = await ask(session, post);
+        sent.end(body);
+        checks.push(async () => assert(body.equals((await Promise.all([buffer(sent), echo(exchange, inChunks)]))[0])));
+      }
+      await Promise.all(checks.map((check) => check()));
+    }),
     { numRuns: 60 },
   );
 });

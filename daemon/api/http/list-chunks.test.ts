@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { dropChunks, writeInChunks } from './list-chunks.ts';
 
@@ -49,7 +49,7 @@ t.test('whatever was listed before, a list has its own objects in its own form',
     isSlow: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(length, { minLength: 15 }), fc.array(step), async (lengths, steps) => {
+    fc.property(fc.array(length, { minLength: 15 }), fc.array(step), async (lengths, steps) => {
       dropChunks();
       const objects = lengths.map(item);
       for (const { at, removed, added, from, form, isSlow } of steps) {

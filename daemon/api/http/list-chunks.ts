@@ -58,7 +58,7 @@ export async function writeInChunks(
   const { objects, separator, form } = items;
   const slices = new TimeSlices();
   let buffer: Buffer | undefined;
-  for (let next = 0; next < objects.length && !isClosed(); ) {
+  for (let next = 0; next < objects.length && !isClosed();) {
     const first = next;
     const skipped = first === 0 ? separator.length : 0;
     const chunk = keptAt(items, first);

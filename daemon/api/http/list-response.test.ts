@@ -29,7 +29,9 @@ t.test('a long list, made in pieces, is the list as a whole', async (t) => {
     const whole = await http.get(`${path}?pretty=true`, { accept });
     t.equal(chunks.code, 200);
     for (const { body } of [chunks, whole]) {
-      // The age may have changed in between.
+      // The age may have changed in between, and the server's own writes raise the list's version.
+      t.match(body.metadata.resourceVersion, /^\d+$/);
+      body.metadata.resourceVersion = '';
       for (const row of body.rows ?? []) row.cells.pop();
     }
     t.same(chunks.body, whole.body, accept);

@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { networkViewType } from '../../apimachinery/network-view/frames.ts';
@@ -152,7 +152,7 @@ t.before(() => admin.create(serviceaccounts, { metadata: { namespace, name: 'def
 t.test("each node's state equals that of plain lists, across cuts and moves between new and old servers", async (t) => {
   const agents = [agent(t), agent(t), agent(t)];
   await Promise.all(agents.map(({ informers }) => informers.start()));
-  for (const steps of fc.sample(fc.array(step, { minLength: 15, maxLength: 30 }), { numRuns: 20 })) {
+  for (const steps of await fc.sample(fc.array(step, { minLength: 15, maxLength: 30 }), { numRuns: 20 })) {
     for (const one of steps) {
       if (one.node === undefined) await write(one);
       else Object.assign(agents[one.node], one).cut();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
@@ -262,9 +262,9 @@ const fieldSet: fc.Arbitrary<FieldSet> = branches(
   ),
 );
 
-t.test('sets of fields are sets', (t) => {
+t.test('sets of fields are sets', async (t) => {
   const members = (set: FieldSet) => pathsOf(set).sort();
-  fc.assert(
+  await fc.assert(
     fc.property(fieldSet, fieldSet, (left, right) => {
       const [a, b] = [new Set(members(left)), new Set(members(right))];
       t.same(members(union(left, right)), [...new Set([...a, ...b])].sort());
@@ -274,12 +274,11 @@ t.test('sets of fields are sets', (t) => {
     }),
     { numRuns: 100 },
   );
-  t.end();
 });
 
-t.test('apply is idempotent, and applying nothing takes back what was applied', (t) => {
+t.test('apply is idempotent, and applying nothing takes back what was applied', async () => {
   const data = fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.constantFrom('1', '2'), { minKeys: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(data, data, data, (mine, theirs, before) => {
       const start = apply(undefined, 'before', before);
       const live = apply(start, 'them', theirs, true);
@@ -295,7 +294,6 @@ t.test('apply is idempotent, and applying nothing takes back what was applied', 
       return equalJson(once, twice) && equalJson(Object.keys(left.data ?? {}).sort(), [...owned].sort());
     }),
   );
-  t.end();
 });
 
 t.test('what a new object adds is its difference from nothing', (t) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
@@ -159,8 +159,8 @@ const containers = fc.uniqueArray(fc.record({ name, image: fc.constantFrom('1', 
   selector: (container) => container.name,
 });
 
-t.test('a two-way patch as kubectl computes it turns the one list into the other', (t) => {
-  fc.assert(
+t.test('a two-way patch as kubectl computes it turns the one list into the other', async () => {
+  await fc.assert(
     fc.property(containers, containers, (from, to) => {
       const patch = {
         spec: {
@@ -177,11 +177,10 @@ t.test('a two-way patch as kubectl computes it turns the one list into the other
       return equalJson(result, withContainers(...to));
     }),
   );
-  t.end();
 });
 
-t.test('a three-way patch keeps what others added, and takes away what was applied before', (t) => {
-  fc.assert(
+t.test('a three-way patch keeps what others added, and takes away what was applied before', async () => {
+  await fc.assert(
     fc.property(containers, containers, containers, (applied, wanted, live) => {
       const has = (list: { name: string }[], key: string) => list.some((container) => container.name === key);
       const gone = applied.filter((container) => !has(wanted, container.name));
@@ -211,12 +210,11 @@ t.test('a three-way patch keeps what others added, and takes away what was appli
       );
     }),
   );
-  t.end();
 });
 
-t.test('merge patch is idempotent and leaves its arguments alone', (t) => {
+t.test('merge patch is idempotent and leaves its arguments alone', async (t) => {
   const json = fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.jsonValue({ maxDepth: 3 }));
-  fc.assert(
+  await fc.assert(
     fc.property(json, json, (object, patch) => {
       const [objectText, patchText] = [JSON.stringify(object), JSON.stringify(patch)];
       const once = applyPatch({ type: 'merge', object, patch, definition: '' });
@@ -226,5 +224,4 @@ t.test('merge patch is idempotent and leaves its arguments alone', (t) => {
     }),
     { numRuns: 50 },
   );
-  t.end();
 });

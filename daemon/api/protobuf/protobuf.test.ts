@@ -1,5 +1,5 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { goFields } from '../../apimachinery/codec/go-fields.ts';
 import { apiFacts, type FieldType, schemaNamed } from '../../apimachinery/codec/schema.ts';
@@ -75,20 +75,19 @@ t.test('every field has a number: from kubernetes-api.json, or else from layout.
   t.strictSame(missing, []);
 });
 
-t.test('every kind survives the wire', (t) => {
+t.test('every kind survives the wire', async (t) => {
   const kinds = Object.entries(apiFacts.definitions).filter(
     ([name, { gvk, fields }]) => gvk !== undefined && fields?.['metadata'] !== undefined && !name.endsWith('List'),
   );
   t.ok(kinds.length > 50);
   for (const [name] of kinds) {
-    fc.assert(
+    await fc.assert(
       fc.property(definitionValue(name, 3), (value) =>
         equalJson(decodeProtobuf(name, encodeMessage(name, value as object)), value),
       ),
       { numRuns: 5 },
     );
   }
-  t.end();
 });
 
 t.test('zero, false and the empty string survive where they say something', (t) => {

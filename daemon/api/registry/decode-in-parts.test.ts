@@ -1,5 +1,5 @@
 import assert from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { pods, serviceaccounts } from '../../apimachinery/types/resources.ts';
@@ -99,6 +99,6 @@ t.test('a text is decoded in parts as it is decoded whole, or not at all', async
     const next = encodeInParts(pods, object, { object, text: json, layout });
     assert.deepStrictEqual(JSON.parse(next.text), JSON.parse(encodeInParts(pods, object).text));
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
   t.ok(outcomes.inParts > 10 && outcomes.whole > 10);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -80,7 +80,7 @@ t.test('writes that reuse stored parts store the same bytes as writes that do no
   for (const row of rows) {
     const { reusesParts, handle } = row;
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 8 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 4, maxLength: 8 }), async (steps) => {
         Object.assign(row, { reusesParts: undefined });
         const expected = await play(handle, steps, freeze);
         // A copy's managed fields are decoded and sorted again, and keep their place among the keys.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { withPartsOf } from '../../apimachinery/shared-parts.ts';
 import { deepFreeze } from '../../client/testing/fake-objects.ts';
@@ -20,7 +20,7 @@ t.test('sharing changes neither the text nor its arguments, and an equal value i
     deepFreeze([value, model]);
     return JSON.stringify(withPartsOf(value, model)) === text && withPartsOf(JSON.parse(modelText), model) === model;
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }));
+  await t.resolves(fc.assert(property, { numRuns: 2000 }));
 });
 
 t.test('pods of one controller share what is equal', async (t) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Service, ServiceSpec } from '../../apimachinery/types/core-v1.ts';
 import { formatIp, parseIp } from '../../lib/ip.ts';
@@ -132,10 +132,10 @@ t.test('families a cluster of one family cannot give', (t) => {
   t.end();
 });
 
-t.test('addresses survive being numbers', (t) => {
+t.test('addresses survive being numbers', async (t) => {
   const check = (text: string) => formatIp(parseIp(text)!) === text;
-  fc.assert(fc.property(fc.ipV4(), check));
-  fc.assert(
+  await fc.assert(fc.property(fc.ipV4(), check));
+  await fc.assert(
     fc.property(fc.ipV6(), (text) => {
       const ip = parseIp(text)!;
       return parseIp(formatIp(ip))?.value === ip.value;
@@ -143,7 +143,6 @@ t.test('addresses survive being numbers', (t) => {
   );
   t.equal(formatIp(parseIp('0:0:0:0:0:0:0:1')!), '::1');
   t.equal(parseIp('10.0.0.256'), undefined);
-  t.end();
 });
 
 t.test('addresses of ranges added later', (t) => {

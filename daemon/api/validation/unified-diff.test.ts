@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { unifiedDiff } from './unified-diff.ts';
 
@@ -25,9 +25,9 @@ t.test('a unified diff of what changed, three lines around it', (t) => {
   t.end();
 });
 
-t.test('the lines without `+` are those before, the lines without `-` those after', (t) => {
+t.test('the lines without `+` are those before, the lines without `-` those after', async () => {
   const value = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (before, after) => {
       const body = unifiedDiff('core.v1.PodSpec', before, after).split('\n').slice(0, -1);
       const side = (sign: string) => body.filter((line) => line.startsWith(sign)).length;
@@ -35,5 +35,4 @@ t.test('the lines without `+` are those before, the lines without `-` those afte
       return side('+') - side('-') === lines(after) - lines(before);
     }),
   );
-  t.end();
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { type SelectedEvent, selectEvent, selectionOf } from '../registry/selection.ts';
 import { encodeForStore, StoredObject } from '../registry/stored-object.ts';
@@ -67,6 +67,6 @@ t.test('through the index, every watcher gets what its selection matches of all 
     }
     return groups.watchers === 0 && watchers.every(({ got, expected }) => got.join() === expected.join());
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
   t.ok(delivered > 500, `${delivered} events were delivered`);
 });

@@ -84,12 +84,7 @@ export interface Diagnosis {
 
 /** The kind of failure. The last two concern the pod, and the others one container. */
 export type DiagnosisTopic =
-  | 'StartFailed'
-  | 'ProbeFailed'
-  | 'KilledByProbe'
-  | 'LimitReached'
-  | 'SetUpFailed'
-  | 'EndedByNode';
+  'StartFailed' | 'ProbeFailed' | 'KilledByProbe' | 'LimitReached' | 'SetUpFailed' | 'EndedByNode';
 
 /** The reason of the event that shows a diagnosis in `kubectl describe`, which prints no message of a condition. */
 export const diagnosisEventReason = 'Diagnosis';

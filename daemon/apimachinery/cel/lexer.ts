@@ -32,7 +32,7 @@ const unreadable = /["'][^\n]*\n?|[=&|].?|./suy;
 /** The last is of the kind `end`. Throws a `SyntaxProblem`. */
 export function tokensOf(source: string): Token[] {
   const tokens: Token[] = [];
-  for (let at = 0; at < source.length; ) {
+  for (let at = 0; at < source.length;) {
     const found = patterns.find(([, pattern]) => {
       pattern.lastIndex = at;
       return pattern.test(source);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { CostBudget, metered } from './cost.ts';
 import { CelCompileError, CelCostError, CelRuntimeError } from './errors.ts';
@@ -210,6 +210,6 @@ t.test('any expression yields a value or an error of CEL', async (t) => {
       if (!(error instanceof CelRuntimeError)) throw error;
     }
   };
-  fc.assert(fc.property(expression, fc.jsonValue({ maxDepth: 2 }), run), { numRuns: 20_000 });
+  await fc.assert(fc.property(expression, fc.jsonValue({ maxDepth: 2 }), run), { numRuns: 20_000 });
   t.same([...outcomes].sort(), ['bigint', 'boolean', 'number', 'object', 'string']);
 });

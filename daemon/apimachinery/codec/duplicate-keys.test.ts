@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { countKeysInText, duplicateKeys, strictProblems } from './duplicate-keys.ts';
 
@@ -25,7 +25,7 @@ function keysOf(value: unknown): number {
 }
 
 t.test('a text without duplicates has as many keys as its value, and no duplicates are found', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), fc.boolean(), (text, indent) => {
       // Through a value, so that duplicates in the text are gone.
       const clean = JSON.stringify(JSON.parse(text), null, indent ? 2 : undefined);

@@ -104,7 +104,7 @@ function walkKeys(text: string, visit: (path: string, isRepeated: boolean) => vo
   };
   const readArray = (path: string): void => {
     position++;
-    for (let index = 0; ; ) {
+    for (let index = 0; ;) {
       skipSpace();
       if (text[position] === ']' || position >= text.length) break;
       if (text[position] === ',') {

@@ -7,8 +7,7 @@ import { yamlSyntaxError } from './yaml-syntax.ts';
 
 /** `repeated`: what a strict reader says of keys that are there twice. `refusal`: in the words of Go's decoder. */
 export type ConvertedYaml =
-  | { readonly json: string; readonly repeated: readonly string[] }
-  | { readonly refusal: string };
+  { readonly json: string; readonly repeated: readonly string[] } | { readonly refusal: string };
 
 /** Aliases can make a hundred times as much of a body. */
 const longestJson = 8 * 1024 * 1024;

@@ -13,7 +13,7 @@ function answerTo(text: string, start: number): Answer {
   try {
     const schedule = parseSchedule(text, 'UTC');
     const gaps: number[] = [];
-    for (let time = start; gaps.length < 4; ) {
+    for (let time = start; gaps.length < 4;) {
       const next = schedule.next(time, start);
       if (next === undefined) break;
       if (schedule.latest(next, start) !== next) return `latest() misses ${next}`;

@@ -34,7 +34,7 @@ export function calendarSchedule(fields: CronFields, timeZone: string | undefine
   const search = (start: number, direction: 1 | -1): number | undefined => {
     // Where the last step has kept the offset, the rest of its distance still holds.
     let known: { readonly offset: number; readonly distance: number } | undefined;
-    for (let minute = start; Math.abs(minute - start) < horizonMinutes; ) {
+    for (let minute = start; Math.abs(minute - start) < horizonMinutes;) {
       const offset = offsetAt(minute);
       const distance = known?.offset === offset ? known.distance : minutesToMatch(fields, minute + offset, direction);
       if (distance === undefined) break;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { compactCopy } from './compact-copy.ts';
 
@@ -15,7 +15,7 @@ const { json } = fc.letrec((tie) => ({
 }));
 
 t.test('the copy is encoded as the value is, and nothing else is written to', async (t) => {
-  const samples = fc.sample(fc.tuple(json, json, json), { numRuns: 2000 });
+  const samples = await fc.sample(fc.tuple(json, json, json), { numRuns: 2000 });
   const wrong = samples.find((sample) => {
     const [value, ...models] = frozen(JSON.stringify(sample));
     return JSON.stringify(compactCopy(value, models)) !== JSON.stringify(value);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { applyDelta, DeltaBatch, deltaOf } from './deltas.ts';
 import { deltasIn, encodeBatch, readFrames } from './frames.ts';
@@ -12,7 +12,7 @@ const history = fc.array(fc.option(slice, { nil: undefined }), { minLength: 2, m
 const onNode = (object) => object && applyDelta(undefined, deltaOf('key', object));
 
 t.test('a batch brings the state at any of its revisions to the last', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(history, (states) => {
       const batch = new DeltaBatch();
       for (let at = 1; at < states.length; at++) batch.add('key', states[at - 1], states[at]);

@@ -3,7 +3,6 @@ import type { KeptLog } from '../../../proto/generated/balsa/control/v1/control.
 import type { HistoryPage } from '../../apimachinery/balsa/history.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Namespace, Pod } from '../../apimachinery/types/core-v1.ts';
-import { groupBy } from '../../lib/group-by.ts';
 
 /** Oldest first. A pod of an earlier namespace of the same name may have been another tenant's. */
 function recordedPods({ previous, changes }: HistoryPage, namespace: Namespace): Pod[] {
@@ -26,7 +25,7 @@ export async function confirmedByHistory(
   readHistory: (pod: string) => Promise<HistoryPage>,
 ): Promise<KeptLog[]> {
   const confirmed = new Map<string, KeptLog>();
-  for (const [name, logs] of groupBy(claimed, ({ pod }) => pod)) {
+  for (const [name, logs] of Map.groupBy(claimed, ({ pod }) => pod)) {
     // Anything else could change the path of the request.
     if (!/^[a-z0-9][a-z0-9.-]{0,252}$/.test(name)) continue;
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
@@ -156,5 +156,5 @@ t.test('merging keys is commutative, associative and idempotent', async (t) => {
   const same = (a: KeySet, b: KeySet) => JSON.stringify(a) === JSON.stringify(b);
   const holds = (a: KeySet, b: KeySet, c: KeySet) =>
     same(mergeKeys(mergeKeys(a, b), c), mergeKeys(mergeKeys(c, b), a)) && same(mergeKeys(a, a), mergeKeys(noKeys, a));
-  t.doesNotThrow(() => fc.assert(fc.property(keySet, keySet, keySet, holds)));
+  await t.resolves(fc.assert(fc.property(keySet, keySet, keySet, holds)));
 });

@@ -8,7 +8,7 @@ const pageSize = 16;
 
 /** Every Secret as it is stored, a page at a time, each page at the newest revision. */
 async function* pages(store: Store): AsyncGenerator<readonly KeyValue[]> {
-  for (let key: Buffer = secretsRange.key; ; ) {
+  for (let key: Buffer = secretsRange.key; ;) {
     const { kvs, more } = await store.range({ key, rangeEnd: secretsRange.rangeEnd, limit: pageSize });
     yield kvs;
     if (!more) return;

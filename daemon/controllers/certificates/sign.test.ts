@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { attribute, ids, specRequest, stringTags } from '../../apimachinery/testing/certificate-requests.ts';
 import { createCa } from '../../transport/tls/certificate.ts';
@@ -37,7 +37,7 @@ t.test('authentication reads the user and the groups that admission saw', async 
     '😀',
   );
   const text = fc.string({ unit, minLength: 1, maxLength: 3 });
-  const property = fc.asyncProperty(text, fc.array(text, { maxLength: 3 }), async (user, groups) => {
+  const property = fc.property(text, fc.array(text, { maxLength: 3 }), async (user, groups) => {
     const rdn = [...groups.map((group) => attribute(ids.O, group)), attribute(ids.CN, user)];
     const subject = await signedSubject(signers.apiClient, [rdn]);
     return JSON.stringify([commonNameOf(subject), valuesOf(subject.O)]) === JSON.stringify([user, groups]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { parseSchedule, ScheduleError } from '../../apimachinery/cron/parse-schedule.ts';
@@ -67,7 +67,7 @@ t.test('reads schedules as kubectl users write them', async (t) => {
 t.test('property: the latest missed time is the last one not after now', async () => {
   const schedule = parseSchedule('*/7 3-20 * * 1-5', 'Etc/UTC');
   const start = at('2026-01-01T00:00:00Z');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 40_000 }), fc.integer({ min: 0, max: 40_000 }), (a, b) => {
       const since = start + a * 60_000;
       const now = since + b * 60_000;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import { podTemplate } from '../testing/test-cluster.ts';
@@ -60,12 +60,12 @@ const share = fc.oneof(
 );
 
 t.test('property: no step of a rolling update leaves the bounds, and the steps lead to the end', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 30 }),
       share,
       share,
-      fc.infiniteStream(fc.double({ min: 0, max: 1, noNaN: true })),
+      fc.iterator(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: Number.POSITIVE_INFINITY }),
       (replicas, surge, unavailable, chance) => {
         const d = deployment(replicas, surge, unavailable);
         let old = set('old', replicas, replicas);
@@ -101,7 +101,7 @@ t.test('old pods that are not available go first, whatever the bounds', async (t
 });
 
 t.test('property: scaling in mid-rollout adds up, and no set shrinks while others grow', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 1, max: 20 }), { minLength: 2, maxLength: 4 }),
       fc.integer({ min: 0, max: 60 }),

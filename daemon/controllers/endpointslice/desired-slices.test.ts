@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Endpoint, EndpointPort, EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import { groupByPorts, isPlaceholder, maxEndpointsPerSlice, planSlices, portsKey } from './desired-slices.ts';
@@ -49,7 +49,7 @@ function membersOf(people: readonly { pod: number; set: number; ready: boolean }
 }
 
 t.test('property: from any slices to any endpoints in one plan, and then nothing more to do', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(population, population, population, (first, second, third) => {
       let slices: EndpointSlice[] = [];
       for (const people of [first, second, third]) {
@@ -69,7 +69,7 @@ t.test('property: from any slices to any endpoints in one plan, and then nothing
 });
 
 t.test('property: one changed pod costs one write', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 350 }), fc.nat(349), (count, which) => {
       const members = Array.from({ length: count }, (_, pod) => ({ ports: ports[0]!, endpoint: endpoint(pod) }));
       const slices = carryOut([], planSlices([], groupByPorts(members)));

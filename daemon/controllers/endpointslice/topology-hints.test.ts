@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { endpointslices, nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
@@ -15,7 +15,7 @@ const hintsOf = (endpoints) => endpoints.map(({ hints }) => hints?.forZones[0].n
 
 t.test('no endpoint is overloaded, as few as possible serve another zone, and order does not matter', async () => {
   const cpus = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 3, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(cpus, fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 40, size: 'max' }), (cpus, zones) => {
       const all = cpus.map((cpu, i) => node('abc'[i], cpu));
       const [endpoints, again] = [endpointsIn(zones), endpointsIn(zones)];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -22,7 +22,7 @@ function remainingBackoffMs(failed: readonly Pod[], succeeded: readonly Pod[], n
 t.test('property: indexes survive being written and read', async (t) => {
   t.equal(formatIndexes([5, 1, 2, 4, 7, 9, 8]), '1,2,4,5,7-9');
   t.same([...parseIndexes('1,3-5,junk,9-', 5)], [1, 3, 4]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.nat(200)), (indexes) => {
       const read = parseIndexes(formatIndexes(indexes), 201);
       return read.size === indexes.length && indexes.every((index) => read.has(index));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { hostNetworksAnnotation } from '../../apimachinery/node-addresses.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
@@ -51,7 +51,7 @@ t.test("no node gets a range in a host's network", async (t) => {
 });
 
 t.test('property: no block is given out twice, and all are given out', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 6 }), fc.array(fc.integer({ min: 0, max: 63 })), (extra, taken) => {
       const set = new CidrSet('10.0.0.0/18', 18 + extra);
       const count = 2 ** extra;

@@ -9,7 +9,6 @@ import type { ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, poddisruptionbudgets, pods, replicasets } from '../../apimachinery/types/resources.ts';
 import { selecting, specSelector } from '../../client/label-index.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { activeSets, replicasOf } from '../deployment/rollout-limits.ts';
@@ -130,7 +129,7 @@ export function startRespreadController(context: ControllerContext): void {
 }
 
 function counterByNode(replicas: readonly Pod[]): (nodeName: string | undefined) => number {
-  const byNode = groupBy(replicas, ({ spec }) => spec.nodeName);
+  const byNode = Map.groupBy(replicas, ({ spec }) => spec.nodeName);
   return (nodeName) => byNode.get(nodeName)?.length ?? 0;
 }
 

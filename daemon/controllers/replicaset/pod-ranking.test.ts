@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -87,11 +87,11 @@ t.test(
       },
       { requiredKeys: [] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(traits, { maxLength: 20 }),
         fc.nat(20),
-        fc.infiniteStream(fc.nat()),
+        fc.iterator(fc.nat(), { minLength: Number.POSITIVE_INFINITY }),
         (all, count, shuffle) => {
           const pods = all.map((each, i) =>
             rankedPod(`p${i}`, Object.fromEntries(Object.entries(each).filter(([, v]) => v !== undefined))),

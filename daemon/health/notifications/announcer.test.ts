@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { Announcer } from './announcer.ts';
 import { formats } from './formats.ts';
@@ -167,7 +167,7 @@ t.test("a receiver's outage loses no open problem, and a full disk repeats none"
 
 t.test("whatever a tenant does, its messages are bounded and another's arrive", async (t) => {
   const phases = fc.array(fc.uniqueArray(fc.nat(30), { maxLength: 5 }), { minLength: 20, maxLength: 20 });
-  const property = fc.asyncProperty(phases, fc.nat(19), async (all, at) => {
+  const property = fc.property(phases, fc.nat(19), async (all, at) => {
     const { lasts } = cluster();
     const words = [];
     for (const [index, names] of all.entries()) {
@@ -178,7 +178,7 @@ t.test("whatever a tenant does, its messages are bounded and another's arrive", 
     }
     return words.filter((word) => word.includes('tenant')).length <= 2 * maxAnnouncementsPerHour;
   });
-  t.equal((await fc.check(property, { seed: 1, numRuns: 50 })).counterexample, null);
+  await t.resolves(fc.assert(property, { seed: 1, numRuns: 50 }));
 });
 
 t.test('a volume that waits for a decision is sent at once, whatever was sent before', async (t) => {

@@ -1,5 +1,5 @@
 // Decides which problems to announce, and which to call off. It does no I/O.
-import { groupBy, inTurns } from '../../lib/group-by.ts';
+import { inTurns } from '../../lib/in-turns.ts';
 import { own } from '../../lib/own-keys.ts';
 import {
   type Level,
@@ -270,7 +270,7 @@ function isNews(problem: OpenProblem, earlier: OpenProblem | undefined): boolean
 
 /** Returns the IDs whose state has lasted long enough. A problem waits only for others of its own namespace. */
 function dueAmong(problems: readonly OpenProblem[], ageOf: (problem: OpenProblem) => number): Set<string> {
-  const due = [...groupBy(problems, ({ namespace }) => namespace).values()].flatMap((group) => {
+  const due = [...Map.groupBy(problems, ({ namespace }) => namespace).values()].flatMap((group) => {
     const lasting = (ms: number): OpenProblem[] => group.filter((problem) => ageOf(problem) >= ms);
     const isGathering = lasting(holdMs - gatherMs).length > lasting(holdMs).length;
     return lasting(isGathering ? holdMs + gatherMs : holdMs);

@@ -3,7 +3,6 @@ import { parseSchedule } from '../../apimachinery/cron/parse-schedule.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { CronJob, Job } from '../../apimachinery/types/batch-v1.ts';
 import { cronjobs, jobs } from '../../apimachinery/types/resources.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { askWhy, subjectText, timeOf } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
 import { createdAt } from './pod-trouble.ts';
@@ -24,7 +23,7 @@ export const blockedCronJobs: ObjectRule<CronJob> = {
   judges: cronjobs,
   reads: [jobs],
   prepare(facts) {
-    const runsByOwner = groupBy(facts.list(jobs), (job) => `${job.metadata.namespace}/${controllerOf(job)?.uid}`);
+    const runsByOwner = Map.groupBy(facts.list(jobs), (job) => `${job.metadata.namespace}/${controllerOf(job)?.uid}`);
     return ({ metadata: { namespace, name = '', uid }, spec, status }) => {
       if (spec.concurrencyPolicy !== 'Forbid' || spec.suspend) return [];
       const runs = runsByOwner.get(`${namespace}/${uid}`) ?? [];

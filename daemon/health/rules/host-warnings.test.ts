@@ -4,11 +4,11 @@ import { certificateDates } from '../../cluster/pki/certificate-dates.ts';
 import { createCa } from '../../transport/tls/certificate.ts';
 import { certificateWarning, fixedNodejs, haproxyWarning, nodejsWarning } from './host-warnings.ts';
 
-t.test('a Node.js is outdated before the fixed release of its line, and on a line without one', async (t) => {
-  const versions = ['20.20.2', '22.23.4', '22.23.5', '24.9.0', '24.100.0', '25.9.0', '26.10.0', '26.13.1', '27.0.0'];
-  t.strictSame(versions.filter(nodejsWarning), ['20.20.2', '22.23.4', '24.9.0', '25.9.0', '26.10.0']);
+t.test('a Node.js is outdated before the fixed release', async (t) => {
+  const versions = ['26.9.0', '26.13.0', '26.13.1', '26.100.0', '27.0.0'];
+  t.strictSame(versions.filter(nodejsWarning), ['26.9.0', '26.13.0']);
   const page = readFileSync(new URL('../../../docs/reference/advisories.md', import.meta.url), 'utf8');
-  for (const version of fixedNodejs.values()) t.ok(page.includes(version), `the manual names ${version} too`);
+  t.ok(page.includes(fixedNodejs), 'the manual names that release too');
 });
 
 t.test('a HAProxy before 3.1 can repeat a POST, if it runs', async (t) => {

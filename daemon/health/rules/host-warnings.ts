@@ -4,12 +4,8 @@ import type { FillingDisk } from '../../apimachinery/balsa/low-space.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ComponentProblem } from '../../lib/components/component.ts';
 
-/** By major version: the first release without the open advisories of docs/reference/advisories.md. */
-export const fixedNodejs: ReadonlyMap<number, string> = new Map([
-  [22, '22.23.5'],
-  [24, '24.22.3'],
-  [26, '26.13.1'],
-]);
+/** The first release without the open advisories of docs/reference/advisories.md. */
+export const fixedNodejs = '26.13.1';
 
 const isOlder = (version: string, than: string): boolean => {
   const [left, right] = [version, than].map((text) => text.split('.').map((part) => Number.parseInt(part, 10)));
@@ -18,13 +14,10 @@ const isOlder = (version: string, than: string): boolean => {
 };
 
 export function nodejsWarning(version: string): ComponentProblem | undefined {
-  const major = Number.parseInt(version, 10);
-  const fixed = fixedNodejs.get(major);
-  if (fixed === undefined ? major > Math.max(...fixedNodejs.keys()) : !isOlder(version, fixed)) return undefined;
-  const remedy = fixed ? `${fixed} has the fixes` : `${[...fixedNodejs.values()].join(', ')} have the fixes`;
+  if (!isOlder(version, fixedNodejs)) return undefined;
   return {
     kind: 'NodejsAdvisories',
-    cause: `Node.js ${version} has open advisories that need no credentials; ${remedy}`,
+    cause: `Node.js ${version} has open advisories that need no credentials; ${fixedNodejs} has the fixes`,
   };
 }
 

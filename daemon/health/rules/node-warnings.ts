@@ -2,7 +2,6 @@
 import { lossWindowMs, maxRecordedLosses, recentLossesOf } from '../../apimachinery/balsa/node-loss.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { askWhy, type Problem } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
 import { capacityProblems } from './node-conditions.ts';
@@ -40,7 +39,7 @@ export const nodeWarnings: ObjectRule<Node> = {
   judges: nodes,
   mayRead: [pods],
   prepare(facts) {
-    const podsByNode = groupBy(facts.list(pods), ({ spec }) => spec.nodeName);
+    const podsByNode = Map.groupBy(facts.list(pods), ({ spec }) => spec.nodeName);
     return (node) => [...flappingOf(node, facts.now), ...fullnessOf(node, podsByNode.get(node.metadata.name))];
   },
 };

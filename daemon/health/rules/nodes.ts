@@ -6,7 +6,7 @@ import { brokenPathsCondition } from '../../apimachinery/balsa/pod-network.ts';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
-import { inTurns } from '../../lib/group-by.ts';
+import { inTurns } from '../../lib/in-turns.ts';
 import { askWhy, lostNodeKind, oneWord, type Problem, runStatus, subjectText, timeOf } from '../problem.ts';
 import type { ObjectRule, ServerFacts, ServerRule } from '../rule.ts';
 import { isOwnCondition } from './node-conditions.ts';

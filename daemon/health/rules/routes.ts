@@ -7,7 +7,6 @@ import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import { endpointslices, ingresses, services } from '../../apimachinery/types/resources.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { own } from '../../lib/own-keys.ts';
 import { isName } from '../problem.ts';
 import type { ObjectRule, Source } from '../rule.ts';
@@ -119,11 +118,11 @@ const routeRule = (judges: Source, backendsOf: (route: KubernetesObject) => Back
   reads: [services, slices],
   mayRead: workloadSources,
   prepare(facts) {
-    const workloads = groupBy(
+    const workloads = Map.groupBy(
       workloadSources.flatMap((one) => facts.list(one)),
       ({ metadata }) => metadata?.namespace,
     );
-    const slicesByService = groupBy(
+    const slicesByService = Map.groupBy(
       facts.list(slices),
       ({ metadata }) => `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`,
     );

@@ -6,7 +6,6 @@ import { matchLabels } from '../../apimachinery/label-selector.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { own } from '../../lib/own-keys.ts';
 import { subjectText, timeOf } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
@@ -70,8 +69,8 @@ export const slowStopRule: ObjectRule<Pod> = {
   mayAlsoRead: (facts) => (facts.list(pods).some((pod) => isSlowToStop(pod, facts.now)) ? [services] : []),
   prepare(facts) {
     if (!facts.list(pods).some((pod) => isSlowToStop(pod, facts.now))) return () => [];
-    const servicesIn = groupBy(facts.list(services), ({ metadata }) => metadata.namespace);
-    const readyPodsIn = groupBy(facts.list(pods).filter(isPodReady), ({ metadata }) => metadata.namespace);
+    const servicesIn = Map.groupBy(facts.list(services), ({ metadata }) => metadata.namespace);
+    const readyPodsIn = Map.groupBy(facts.list(pods).filter(isPodReady), ({ metadata }) => metadata.namespace);
 
     return (pod) => {
       // A pod on a lost node does not stop at all, which the rules for nodes and pods say.

@@ -12,7 +12,6 @@ import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { Node, Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import * as resources from '../../apimachinery/types/resources.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { askWhy, isName, oneWord, type Problem, type Subject, subjectText, timeOf } from '../problem.ts';
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
 import { keepsBeingEvicted } from './evictions.ts';
@@ -108,8 +107,8 @@ class Ownership {
 
   constructor(pods: readonly Pod[], workloads: readonly Workload[]) {
     this.#pods = pods;
-    this.#podsByController = groupBy(pods, controllerUid);
-    this.#workloadsByController = groupBy(workloads, controllerUid);
+    this.#podsByController = Map.groupBy(pods, controllerUid);
+    this.#workloadsByController = Map.groupBy(workloads, controllerUid);
     this.#podsByController.delete(undefined);
     this.#workloadsByController.delete(undefined);
     this.#workloads = new Map(workloads.map((one) => [one.metadata?.uid, one]));

@@ -13,7 +13,7 @@ export function parseEnvFile(text: string): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
   const space = /[ \t]*(?:#[^\n]*)?(?:\n|$)/y;
   const variable = /[ \t]*([^=\s]+)=(?:'([^']*)'[ \t]*(?:#[^\n]*)?|(?=[ \t])[^\n]*)(?:\n|$)/y;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     space.lastIndex = variable.lastIndex = at;
     if (space.test(text)) {
       at = space.lastIndex;

@@ -145,7 +145,7 @@ export class ContainerFiles {
   async lookUp(wanted: string, cwd = '/'): Promise<LookUp> {
     const names = (wanted.startsWith('/') ? wanted : `${cwd}/${wanted}`).split('/');
     const way = [this.#root];
-    for (let links = 0; names.length > 0; ) {
+    for (let links = 0; names.length > 0;) {
       const name = names.shift()!;
       if (name === '..' && way.length > 1) way.pop();
       if (name === '' || name === '.' || name === '..') continue;

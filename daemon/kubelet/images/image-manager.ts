@@ -30,11 +30,7 @@ const pullsPerRegistry = 4;
 const pullsPerNamespace = 3;
 
 export type ImageErrorReason =
-  | 'InvalidImageName'
-  | 'ImageInspectError'
-  | 'ErrImageNeverPull'
-  | 'ErrImagePull'
-  | 'ImagePullBackOff';
+  'InvalidImageName' | 'ImageInspectError' | 'ErrImageNeverPull' | 'ErrImagePull' | 'ImagePullBackOff';
 
 /** Why a container waits for its image: reason and message of its waiting state. */
 export class ImageError extends Error {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
@@ -37,7 +37,7 @@ t.test('references', async (t) => {
 
 t.test('pull secrets: a star stands for any text within one label, and many cost no time', async (t) => {
   const textOf = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(textOf('a', 'b', '*', '.'), textOf('a', 'b', '.'), (key, host) => {
       const expected = new RegExp(`^${key.replaceAll('.', '\\.').replaceAll('*', '[^.]*')}$`).test(host);
       return (matchRank(`${key}.io`, `${host}.io/app`) === 0) === expected;

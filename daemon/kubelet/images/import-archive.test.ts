@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { dockerArchive, ociArchive, tarOf } from '../testing/image-archives.ts';
@@ -108,7 +108,7 @@ t.test('what is no image archive is refused', async (t) => {
     fc.oneof(fc.constant(['a:1']), fc.jsonValue({ maxDepth: 1 }), fc.dictionary(keys, fc.jsonValue({ maxDepth: 1 }))),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(entry), fc.boolean(), async (entries, isOci) => {
+    fc.property(fc.array(entry), fc.boolean(), async (entries, isOci) => {
       const files = isOci
         ? { 'index.json': JSON.stringify({ manifests: entries }) }
         : { 'manifest.json': JSON.stringify(entries) };

@@ -51,7 +51,7 @@ export class DuplicateMachineGuard {
   /** Resolves once no other machine renews the Node's Lease. A new address within one boot does not wait. */
   async waitUntilFree(first: Node, signal?: AbortSignal): Promise<void> {
     const { client, nodeName, nodeIp, bootId } = this.#options;
-    for (let node = first; this.#foreignAddress(node) !== undefined; ) {
+    for (let node = first; this.#foreignAddress(node) !== undefined;) {
       const isNamed = this.#isNamed(node);
       if (!isNamed && node.status?.nodeInfo?.bootID === bootId) return;
       if (!(await this.#isLeaseRenewed(isNamed, signal))) return;

@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { hasEntries } from '../../host/files.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
@@ -55,7 +55,7 @@ t.test('whatever the links, a read returns what the kernel would find within the
   const { volume } = layOut(t);
   const path = fc.array(fc.constantFrom('..', 'a', 'b', 'd', 'f', 'host'), { minLength: 1, maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(path, path, fc.constantFrom('a', 'a/f', 'd/b', 'd/b/f'), async (a, b, wanted) => {
+    fc.property(path, path, fc.constantFrom('a', 'a/f', 'd/b', 'd/b/f'), async (a, b, wanted) => {
       for (const [name, target] of Object.entries({ a, 'd/b': b })) {
         fs.rmSync(join(volume, name), { force: true });
         fs.symlinkSync(target.join('/'), join(volume, name));

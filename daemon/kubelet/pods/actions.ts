@@ -15,12 +15,7 @@ import { isExited, isRunning, newestContainer, type PodRuntime, type RuntimeCont
 import { restartsAfter, shouldStart } from './restart-policy.ts';
 
 export type KillReason =
-  | 'ContainerDefinitionChanged'
-  | 'LivenessProbe'
-  | 'StartupProbe'
-  | 'Resize'
-  | 'Unknown'
-  | 'FailedPostStart';
+  'ContainerDefinitionChanged' | 'LivenessProbe' | 'StartupProbe' | 'Resize' | 'Unknown' | 'FailedPostStart';
 
 export interface ContainerKill {
   readonly running: RuntimeContainer;

@@ -190,7 +190,7 @@ export class ProbeWorker {
   async #succeedsBefore(dueAt: number, lastBegan: number): Promise<boolean> {
     const { target, freezes } = this.#options;
     this.#firstProbeAt ??= lastBegan;
-    for (let began = lastBegan; ; ) {
+    for (let began = lastBegan; ;) {
       const now = performance.now();
       const pauseMs = Math.max(gridMs, (now - this.#firstProbeAt) / 4, 2 * (now - began));
       if (now + pauseMs > dueAt - gridMs) return false;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { containerSeLinuxOptions, levelOfNamespace, withNamespaceLevel } from './selinux-level.ts';
 
@@ -14,7 +14,7 @@ t.test('a level has two different categories in rising order', async (t) => {
     const [, low, high] = /^s0:c(\d+),c(\d+)$/.exec(levelOfNamespace(namespace)).map(Number);
     return low < high && high < 1024;
   };
-  t.equal(fc.check(fc.property(fc.string(), isValid), { seed: 1, numRuns: 5000 }).counterexample, null);
+  await t.resolves(fc.assert(fc.property(fc.string(), isValid), { seed: 1, numRuns: 5000 }));
 });
 
 t.test("pods with claims have their namespace's level", async (t) => {

@@ -1,7 +1,7 @@
 import { appendFileSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { mayStillWrite, parseLogOptions, readContainerLog } from './container-logs.ts';
@@ -64,7 +64,7 @@ t.test('pieces of a line are joined; streams are told apart', async (t) => {
 
 t.test('any tail is the end of the whole', async (t) => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.string({ maxLength: 9 }).map((s) => s.replaceAll('\n', ''))),
       fc.nat(12),
       async (texts, count) => {

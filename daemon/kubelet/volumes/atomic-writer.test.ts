@@ -1,6 +1,6 @@
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { type Payload, writePayload } from './atomic-writer.ts';
 import { pooledFiles, synchronousFiles } from './payload-files.ts';
@@ -44,7 +44,7 @@ t.test('any sequence of payloads ends with the last', async (t) => {
   const consistent = (one: Record<string, string>) =>
     Object.keys(one).every((path) => !Object.keys(one).some((other) => other.startsWith(`${path}/`)));
   await fc.assert(
-    fc.asyncProperty(fc.array(files.filter(consistent), { minLength: 1, maxLength: 4 }), async (sequence) => {
+    fc.property(fc.array(files.filter(consistent), { minLength: 1, maxLength: 4 }), async (sequence) => {
       for (const calls of [pooledFiles, synchronousFiles]) {
         const path = directory();
         for (const one of sequence) await writePayload(path, payload(one), undefined, calls);

@@ -25,9 +25,7 @@ import type { MountedVolume, VolumeUsage } from './plugin.ts';
  * volumes are on it. The eviction manager watches the node's disks.
  */
 export type Space =
-  | { readonly of: 'volume' }
-  | { readonly of: 'node' }
-  | { readonly of: 'disk'; readonly path: string };
+  { readonly of: 'volume' } | { readonly of: 'node' } | { readonly of: 'disk'; readonly path: string };
 
 export interface SpaceWatchOptions {
   readonly pods: () => readonly { readonly state: Pick<PodState, 'pod' | 'volumes' | 'lowOnSpace'>; wake(): void }[];

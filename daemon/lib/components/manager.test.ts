@@ -1,5 +1,5 @@
 import { setTimeout as delay, setImmediate as nextTick } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { createLogger } from '../logger.ts';
 import { until } from '../testing/eventually.ts';
@@ -235,7 +235,7 @@ t.test('whatever fails or is toggled: one instance a row, none outlives a need, 
     for (let tick = 0; tick < count; tick++) await nextTick();
   };
   await fc.assert(
-    fc.asyncProperty(rows, events, fc.boolean(), async (specs, steps, recover) => {
+    fc.property(rows, events, fc.boolean(), async (specs, steps, recover) => {
       const live = new Map<string, object>();
       const failNext = new Set<string>();
       const violations: string[] = [];

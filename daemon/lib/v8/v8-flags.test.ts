@@ -9,9 +9,9 @@ t.test("the archive's Node is one that has the V8 flags", async (t) => {
 });
 
 for (const setFlag of [countBuffersWithHeap, optimizeOnlyHotCode])
-  t.test(`${setFlag.name} changes a flag on Node 24 and 26, and on no other`, async (t) => {
+  t.test(`${setFlag.name} changes a flag on Node 26, and on no other`, async (t) => {
     // The tag includes a hash of V8's flags.
     const before = cachedDataVersionTag();
     setFlag();
-    t.equal(cachedDataVersionTag() !== before, /^2[46]\./.test(process.versions.node));
+    t.equal(cachedDataVersionTag() !== before, /^26\./.test(process.versions.node));
   });

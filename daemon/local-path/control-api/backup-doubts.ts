@@ -1,6 +1,5 @@
 // Says why the backup that a restore takes by default may not have a volume's last files.
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { type Backup, flagsToRestore, shortId } from '../../restic/backups.ts';
 import { endsOfOtherLines, ownLineOf } from '../../restic/diverged-backups.ts';
 import { lastBackupOperationOf } from '../rules/last-backup.ts';
@@ -25,7 +24,7 @@ export function withDoubts<T extends Backup & { readonly isOfThisIncarnation: bo
 ): (T & Doubts)[] {
   const lastOperations = new Map(volumes.map((volume) => [volume.metadata.name, lastBackupOperationOf(volume)]));
   const doubts = new Map<T, Doubts>();
-  for (const [volume, series] of groupBy(backups, (backup) => backup.volume)) {
+  for (const [volume, series] of Map.groupBy(backups, (backup) => backup.volume)) {
     const last = lastOperations.get(volume);
     const ownLine = ownLineOf(series, new Set(last === undefined ? [] : [last]));
     const latest = ownLine.find(({ isOfThisIncarnation }) => isOfThisIncarnation) ?? ownLine[0]!;

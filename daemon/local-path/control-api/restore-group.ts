@@ -9,7 +9,6 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import { persistentvolumeclaims } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { groupBy } from '../../lib/group-by.ts';
 import { groupRestoreCommand, groupSizeOf, lastOfCompleteGroup } from '../../restic/backup-groups.ts';
 import { shortId } from '../../restic/backups.ts';
 import { operationOf, outcomesOf, type VolumeOperation } from '../rules/operation.ts';
@@ -156,7 +155,7 @@ export async function restoreGroup(
     requireLastAttempt(await visibleBackups(server, caller, { namespace, claim }), backup);
 
   const sameMoment = others.filter(({ relation }) => relation === 'same moment').map((other) => other.backup!);
-  const partners = [...groupBy(sameMoment, ({ volume }) => volume).values()].map(([newest]) => newest!);
+  const partners = [...Map.groupBy(sameMoment, ({ volume }) => volume).values()].map(([newest]) => newest!);
   const backups = [backupReply(backup), ...partners];
   if (backups.length < groupSizeOf(backup)) {
     const all = await visibleBackups(server, caller, { namespace, claim: '' });

@@ -1,5 +1,5 @@
 import assert from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { Layout } from './layout.ts';
 import { TableState } from './table-state.ts';
@@ -37,7 +37,7 @@ function commit(state, table) {
 
 t.test('after rules have competed for addresses, the table is that of the last one alone', async (t) => {
   const layout = new Layout('ip', undefined);
-  for (const changes of fc.sample(fc.array(rule, { minLength: 2 }), { numRuns: 50 })) {
+  for (const changes of await fc.sample(fc.array(rule, { minLength: 2 }), { numRuns: 50 })) {
     const [state, fresh] = [new TableState(layout, []), new TableState(layout, [])];
     const [rules, table] = [new Map(), new Map()];
     for (const changed of changes) {

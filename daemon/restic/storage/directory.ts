@@ -41,7 +41,7 @@ flush "\${2%/*}"
 chmod "$mode" "$2" || true`;
 
 async function* chunksOf(file: OpenFile, start: number, length: number): AsyncGenerator<Uint8Array> {
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const chunk = await file.read(Math.min(chunkBytes, length - done), start + done);
     if (chunk.length === 0) throw new Error('the file has become shorter');
     done += chunk.length;

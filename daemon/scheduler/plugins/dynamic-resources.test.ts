@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { deviceclasses, nodes, pods, resourceclaims, resourceslices } from '../../apimachinery/types/resources.ts';
@@ -69,7 +69,7 @@ t.test('allocates as kube-scheduler does', async (t) => {
 t.test('a burst of pods gets no device twice, and leaves none that a waiting pod could have', async (t) => {
   const counts = (max) => fc.array(fc.integer({ min: 1, max }), { minLength: 2, maxLength: 6 });
   await fc.assert(
-    fc.asyncProperty(counts(4), counts(3), async ([first, second], wanted) => {
+    fc.property(counts(4), counts(3), async ([first, second], wanted) => {
       const names = numbered(wanted.length, 'p');
       const onNodes = [numbered(first, 'a'), numbered(second, 'b')];
       const { devicesOf, nodeOf, stop } = await cluster({

@@ -62,7 +62,7 @@ export function packMeta(writes: readonly MetaWrite[]): Buffer {
 export function decodeApplied(buffer: ArrayBuffer, codes: readonly (StoreErrorCode | 'ok')[]): AppliedCommand[] {
   const packed = Buffer.from(buffer);
   const applied: AppliedCommand[] = [];
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const length = packed.readUInt32LE(at + 24);
     const code = codes[packed.readUInt32LE(at + 20)];
     applied.push({
@@ -80,7 +80,7 @@ export function decodeApplied(buffer: ArrayBuffer, codes: readonly (StoreErrorCo
 /** Whether any of the packed results is of a command this member proposed. */
 export function anyMine(buffer: ArrayBuffer): boolean {
   const view = new DataView(buffer);
-  for (let at = 0; at < buffer.byteLength; ) {
+  for (let at = 0; at < buffer.byteLength;) {
     if (view.getUint32(at + 16, true) !== 0) return true;
     at += appliedHeader + ((view.getUint32(at + 24, true) + 7) & ~7);
   }

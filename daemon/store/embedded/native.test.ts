@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { MetaRecord, MetaResult } from '../../../proto/generated/balsa/store/store.ts';
 import type { KeyValue, RangeRequest, WatchEvent, WatchRequest } from '../store.ts';
@@ -145,70 +145,66 @@ t.test('put, get and range agree with a model, whatever the keys, values, leases
     return request.rangeEnd.equals(bytes('\0')) || candidate.compare(request.rangeEnd) < 0;
   };
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(command, { maxLength: 25 }),
-      fc.array(query, { maxLength: 10 }),
-      async (commands, queries) => {
-        const path = mkdtempSync(join(tmpdir(), 'balsa-native-'));
-        const store = openStore(path, { clusterId: 11n, memberId: 12n, walSync: 'never' });
-        try {
-          for (const id of [1n, -5n, 2n ** 62n]) {
-            const granted = apply(store, 'leaseGrant', Buffer.concat([intField(1, 60n), intField(2, id)]));
-            if (granted.error !== undefined) throw new Error(granted.error);
-          }
-          let state = new Map<string, KeyValue>();
-          const history = [state, state];
-          for (const one of commands) {
-            const revision = history.length;
-            const next = new Map(state);
-            if ('put' in one) {
-              const before = state.get(one.put.toString('hex'));
-              next.set(one.put.toString('hex'), {
-                key: one.put,
-                value: one.value,
-                createRevision: before?.createRevision ?? revision,
-                modRevision: revision,
-                version: (before?.version ?? 0) + 1,
-                lease: one.lease,
-              });
-              const applied = apply(store, 'put', putRequest(one.put, one.value, one.lease));
-              if (applied.error !== undefined || !applied.mine) throw new Error(`put: ${applied.error}`);
-            } else {
-              const request = { key: one.remove, ...(one.end && { rangeEnd: one.end }) };
-              for (const [name, kv] of state) if (covers(request, kv.key)) next.delete(name);
-              apply(
-                store,
-                'deleteRange',
-                Buffer.concat([bytesField(1, one.remove), bytesField(2, one.end ?? Buffer.alloc(0))]),
-              );
-              if (next.size === state.size) continue;
-            }
-            state = next;
-            history.push(state);
-          }
-          const revision = history.length - 1;
-          if (store.state().revision !== revision) throw new Error('revision');
-          for (const { key: from, rangeEnd, back, ...options } of queries) {
-            const at = Math.max(1, revision - back);
-            const request: RangeRequest = { key: from, ...(rangeEnd && { rangeEnd }), revision: at, ...options };
-            const all = [...(history[at] as Map<string, KeyValue>).values()]
-              .filter((kv) => covers(request, kv.key))
-              .sort((a, b) => a.key.compare(b.key));
-            if (options.sortOrder === 'descend') all.reverse();
-            const cut = options.countOnly ? [] : all.slice(0, options.limit || all.length);
-            const result = store.range(request);
-            const expected = cut.map((kv) => (options.keysOnly ? { ...kv, value: Buffer.alloc(0) } : kv));
-            if (result.count !== all.length || result.revision !== revision) throw new Error('count or revision');
-            if (result.more !== (!options.countOnly && cut.length < all.length)) throw new Error('more');
-            test.same(result.kvs, expected);
-            if (rangeEnd === undefined && back === 0) test.same(store.get(from), all[0]);
-          }
-        } finally {
-          store.close();
-          rmSync(path, { recursive: true, force: true });
+    fc.property(fc.array(command, { maxLength: 25 }), fc.array(query, { maxLength: 10 }), async (commands, queries) => {
+      const path = mkdtempSync(join(tmpdir(), 'balsa-native-'));
+      const store = openStore(path, { clusterId: 11n, memberId: 12n, walSync: 'never' });
+      try {
+        for (const id of [1n, -5n, 2n ** 62n]) {
+          const granted = apply(store, 'leaseGrant', Buffer.concat([intField(1, 60n), intField(2, id)]));
+          if (granted.error !== undefined) throw new Error(granted.error);
         }
-      },
-    ),
+        let state = new Map<string, KeyValue>();
+        const history = [state, state];
+        for (const one of commands) {
+          const revision = history.length;
+          const next = new Map(state);
+          if ('put' in one) {
+            const before = state.get(one.put.toString('hex'));
+            next.set(one.put.toString('hex'), {
+              key: one.put,
+              value: one.value,
+              createRevision: before?.createRevision ?? revision,
+              modRevision: revision,
+              version: (before?.version ?? 0) + 1,
+              lease: one.lease,
+            });
+            const applied = apply(store, 'put', putRequest(one.put, one.value, one.lease));
+            if (applied.error !== undefined || !applied.mine) throw new Error(`put: ${applied.error}`);
+          } else {
+            const request = { key: one.remove, ...(one.end && { rangeEnd: one.end }) };
+            for (const [name, kv] of state) if (covers(request, kv.key)) next.delete(name);
+            apply(
+              store,
+              'deleteRange',
+              Buffer.concat([bytesField(1, one.remove), bytesField(2, one.end ?? Buffer.alloc(0))]),
+            );
+            if (next.size === state.size) continue;
+          }
+          state = next;
+          history.push(state);
+        }
+        const revision = history.length - 1;
+        if (store.state().revision !== revision) throw new Error('revision');
+        for (const { key: from, rangeEnd, back, ...options } of queries) {
+          const at = Math.max(1, revision - back);
+          const request: RangeRequest = { key: from, ...(rangeEnd && { rangeEnd }), revision: at, ...options };
+          const all = [...(history[at] as Map<string, KeyValue>).values()]
+            .filter((kv) => covers(request, kv.key))
+            .sort((a, b) => a.key.compare(b.key));
+          if (options.sortOrder === 'descend') all.reverse();
+          const cut = options.countOnly ? [] : all.slice(0, options.limit || all.length);
+          const result = store.range(request);
+          const expected = cut.map((kv) => (options.keysOnly ? { ...kv, value: Buffer.alloc(0) } : kv));
+          if (result.count !== all.length || result.revision !== revision) throw new Error('count or revision');
+          if (result.more !== (!options.countOnly && cut.length < all.length)) throw new Error('more');
+          test.same(result.kvs, expected);
+          if (rangeEnd === undefined && back === 0) test.same(store.get(from), all[0]);
+        }
+      } finally {
+        store.close();
+        rmSync(path, { recursive: true, force: true });
+      }
+    }),
     { numRuns: 30 },
   );
 });

@@ -107,7 +107,7 @@ export function packBatch(parts: readonly Uint8Array[]): ArrayBuffer {
 export function unpackBatch(buffer: ArrayBuffer): Uint8Array[] {
   const view = new DataView(buffer);
   const parts: Uint8Array[] = [];
-  for (let at = 0; at < buffer.byteLength; ) {
+  for (let at = 0; at < buffer.byteLength;) {
     const length = view.getUint32(at, true);
     parts.push(new Uint8Array(buffer, at + 4, length));
     at += 4 + length;

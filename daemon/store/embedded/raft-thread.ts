@@ -104,7 +104,7 @@ export class RaftThread {
       // The caller that starts the store awaits this promise. A later failure is reported as fatal.
     });
     this.#stopped = new Promise((resolve) => this.#worker.once('exit', () => resolve()));
-    this.#worker.on('error', (error) => {
+    this.#worker.on('error', (error: Error) => {
       failed(error);
       this.#fail(describeFailure(error));
     });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { MessageBatch } from '../../../proto/generated/raft/messages.ts';
 import { fromWire } from '../../raft/wire-message.ts';
@@ -15,7 +15,7 @@ const leaf: fc.Arbitrary<RequestOp> = fc.oneof(
 const ops = fc.array(leaf, { maxLength: 4 });
 
 t.test('what is said of a request without decoding it is so', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(ops, ops, (success, failure) => {
       const all = [...success, ...failure];
       const ranges = all.flatMap((op) => ('range' in op ? [op.range] : []));
@@ -24,7 +24,7 @@ t.test('what is said of a request without decoding it is so', async (t) => {
       return txnReads(encodeTxn({ compare: [], success, failure })) === expected;
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.boolean(), fc.nat(), (key, serializable, revision) => {
       return isSerializableRange(encodeRange({ key, serializable, revision })) === serializable;
     }),
@@ -39,7 +39,7 @@ t.test('whatever arrives at a socket, decoding ends', async (t) => {
     (input: Uint8Array) => MessageBatch.decode(input).messages.map(fromWire),
   ];
   let refused = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (input) => {
       for (const decode of decoders) {
         try {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { BoltEntry } from './bolt-format.ts';
 import { BoltFileError, BoltReader } from './bolt-reader.ts';
@@ -53,7 +53,7 @@ const buckets = fc
 
 t.test('what was written is read', async (t) => {
   await fc.assert(
-    fc.asyncProperty(buckets, (written) =>
+    fc.property(buckets, (written) =>
       withFile(async (file) => {
         const found = await read(file, await write(file, written));
         t.same([...found], [...written]);
@@ -82,7 +82,7 @@ t.test('whatever the bytes are, reading ends, and fails in one way only', async 
   const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { minLength: 1, maxLength: 6 });
   let refused = 0;
   await fc.assert(
-    fc.asyncProperty(buckets, damage, (written, changes) =>
+    fc.property(buckets, damage, (written, changes) =>
       withFile(async (file) => {
         const size = await write(file, written);
         // What a page says of itself and of others is at its beginning.

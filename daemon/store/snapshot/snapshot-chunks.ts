@@ -26,7 +26,7 @@ const chunkBytes = 1024 * 1024;
 export function recordsOf(chunk: Buffer): SnapshotRecord[] {
   const records: SnapshotRecord[] = [];
   if (chunk.toString('latin1', 4, 5) !== 'R') return records;
-  for (let at = headerBytes; at < chunk.length; ) {
+  for (let at = headerBytes; at < chunk.length;) {
     const family = chunk[at] === familyLetters.meta.charCodeAt(0) ? 'meta' : 'revisions';
     const middle = at + recordHeaderBytes + chunk.readUInt32LE(at + 1);
     const end = middle + chunk.readUInt32LE(at + 5);

@@ -41,7 +41,7 @@ t.test('what has come while this process stood still is not late', async (t) => 
     });
     // The kernel has the answer from here on; nobody reads it.
     peer.write('here');
-    for (const end = performance.now() + 60; performance.now() < end; );
+    for (const end = performance.now() + 60; performance.now() < end;);
   });
   t.ok(inTime);
   socket.destroy();

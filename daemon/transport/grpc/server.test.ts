@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { createConnection } from 'node:net';
 import { text } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { preface } from '../http2/frames.ts';
@@ -156,7 +156,7 @@ t.test('our own client', async (t) => {
 
 t.test('whatever a client sends, others are served on', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.boolean(), fc.uint8Array({ maxLength: 200 }), async (greets, bytes) => {
+    fc.property(fc.boolean(), fc.uint8Array({ maxLength: 200 }), async (greets, bytes) => {
       const socket = createConnection(server.address.port, '127.0.0.1');
       socket.on('error', () => {
         // The server may end it at any moment.

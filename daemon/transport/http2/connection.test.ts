@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { Http2Connection } from './connection.ts';
 import { errorCode, frameFlag, frameType, Http2Error } from './frames.ts';
@@ -186,7 +186,7 @@ t.test('whatever frames come, however they are cut: the same answer, no failure 
     return said;
   };
   await fc.assert(
-    fc.asyncProperty(frames, async (sent) => {
+    fc.property(frames, async (sent) => {
       const bytes = Buffer.concat(sent);
       assert.deepEqual(await answerTo([...bytes].map((byte) => Buffer.of(byte))), await answerTo([bytes]));
     }),

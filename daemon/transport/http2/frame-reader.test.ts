@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { FrameReader } from './frame-reader.ts';
 import { frameHeaderBytes, frameType, preface } from './frames.ts';
@@ -29,5 +29,5 @@ t.test('frames are the same however the bytes arrive', async (t) => {
     }
     return Buffer.concat(received).equals(Buffer.concat(frames));
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }));
+  await t.resolves(fc.assert(property, { numRuns: 2000 }));
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { field } from './headers.ts';
 import { decodeHuffman, encodeHeaders, HpackDecoder, HpackError } from './hpack.ts';
@@ -23,7 +23,7 @@ t.test('what is encoded is decoded, again and again', async () => {
   const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,40}$/).filter((text) => field(text, '').isAllowed);
   const value = fc.stringMatching(/^[ -~]{0,300}$/);
   const decoder = new HpackDecoder();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(name, value, { maxKeys: 8 }), (headers) => {
       const block = encodeHeaders({ ':status': '200', ...headers });
       for (let again = 0; again < 2; again++) {
@@ -36,7 +36,7 @@ t.test('what is encoded is decoded, again and again', async () => {
 });
 
 t.test('whatever comes is decoded or refused', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 10 }), (blocks) => {
       const decoder = new HpackDecoder();
       try {
@@ -62,7 +62,7 @@ t.test('any bytes in Huffman’s code are decoded, unless their padding is wrong
     codes[symbol] = (share * 2 ** bits).toString(2).padStart(bits, '0');
     share += 2 ** -bits;
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60, size: 'max' }), (bytes) => {
       const octets = `${Array.from(bytes, (byte) => codes[byte]).join('')}1111111`.match(/.{8}/g) ?? [];
       const encoded = Buffer.from(octets.map((octet) => Number.parseInt(octet, 2)));

@@ -51,7 +51,7 @@ export function decodeHuffman(bytes: Uint8Array): string {
   const end = 8 * bytes.length;
   const out = Buffer.allocUnsafe(Math.floor(end / shortestCode));
   let length = 0;
-  for (let bit = 0; bit < end; ) {
+  for (let bit = 0; bit < end;) {
     const next = bitsAt(bytes, bit);
     // The last byte is padded with ones.
     if (next === 0xff && end - bit < 8) break;

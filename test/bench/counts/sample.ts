@@ -27,7 +27,7 @@ export async function sample(
   await inOneBatch(server, server.settle);
   const metricsBefore = await server.metrics();
   const costs: Counts[] = [];
-  for (let before = await server.probes('begin-profile'); costs.length < samples; ) {
+  for (let before = await server.probes('begin-profile'); costs.length < samples;) {
     await inOneBatch(server, work);
     const after = await server.probes();
     costs.push(minus(after, before));

@@ -60,7 +60,7 @@ async function bundle(): Promise<string> {
     outdir,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     outExtension: { '.js': '.mjs' },
     banner: {

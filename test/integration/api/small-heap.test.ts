@@ -12,7 +12,7 @@ t.setTimeout(900_000);
 const [node, ...balsad] = builtPrograms.balsad;
 const heap = (mebibytes: number) => `--max-old-space-size=${mebibytes}`;
 /** The default of `--max-stored-bytes` for a heap of 256 MiB. */
-const limit = Number.parseInt(process.versions.node, 10) >= 26 ? '33Mi' : '32Mi';
+const limit = '33Mi';
 
 const until = eventuallyWithin(300_000);
 

@@ -49,7 +49,7 @@ for (const stalled of [[leader], [leader, follower]])
     await eventually('they are stalled', async () => stalled.map(markOf).every(existsSync));
 
     const names: string[] = [];
-    for (const end = Date.now() + stallTime; Date.now() < end; ) {
+    for (const end = Date.now() + stallTime; Date.now() < end;) {
       const name = `beside-${stalled.length}-${names.length}`;
       await asked.kubectl(['create', 'configmap', name]);
       // A read, too, needs the leader and a majority.

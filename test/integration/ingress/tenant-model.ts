@@ -1,5 +1,5 @@
 /** Generated Ingresses and HTTPRoutes that compete for one host, and a model of where its requests go. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Objects of one second are ordered by namespace and name, so they are created in this order. */
 export const tenants = ['t1', 't2', 't3'];

@@ -1,5 +1,5 @@
 import { Agent } from 'node:http';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { gatewayControllerName } from '../../../daemon/apimachinery/gateway-api.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
@@ -114,7 +114,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   for (let seed = firstSeed; seed < firstSeed + rounds; seed++)
     await t.test(`generated objects load, and requests go where the model says: seed ${seed}`, async (t) => {
-      const all = fc.sample(contests, { seed, numRuns: hostsPerRound });
+      const all = await fc.sample(contests, { seed, numRuns: hostsPerRound });
       const hostOf = (index: number): string => `a.h${index}.s${seed}${`.${'x'.repeat(56)}`.repeat(index % 5)}.test`;
       const objects = all.flatMap((claims, index) =>
         claims.map((claim) => objectOf(claim, `o${index}`, hostOf(index))),

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { proxyServiceKey } from '../../../daemon/apimachinery/balsa/ingress-service.ts';
 import { traefikController } from '../../../daemon/apimachinery/balsa/traefik.ts';
@@ -133,7 +133,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       });
     const entrypoints = oneOf(undefined, 'web', 'websecure', 'web,websecure', 'websecure, web', 'lan', 'lan,websecure');
     const site = fc.tuple(entrypoints, rule(oneOf('/', '/a')), rule(oneOf('/a/bcdefgh', '/bcdefgh')));
-    const sites = fc.sample(site, { seed, numRuns: hosts });
+    const sites = await fc.sample(site, { seed, numRuns: hosts });
     for (const [index, [entrypoints, ...rules]] of sites.entries())
       for (const { path, pathType, service, pathmatcher, leftover } of rules) {
         const values = Object.entries({ entrypoints, tls: rules[0].tls, pathmatcher }).filter(([, value]) => value);

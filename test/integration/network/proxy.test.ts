@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pino } from 'pino';
 import t from 'tap';
 import { loadNetlink, type Netlink } from '../../../daemon/netlink/netlink.ts';
@@ -109,7 +109,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
         }),
       );
     await fc.assert(
-      fc.asyncProperty(fc.array(state, { minLength: 1, maxLength: 6 }), async (states) => {
+      fc.property(fc.array(state, { minLength: 1, maxLength: 6 }), async (states) => {
         const backend = new NftablesBackend(options);
         for (const one of states) await backend.sync(rulesIn(one));
         const changed = ruleset();

@@ -122,7 +122,7 @@ async function withFullDisk(member: number, other: number): Promise<void> {
   const filler = join(disks[member]!, 'filler');
   spawnSync('dd', ['if=/dev/zero', `of=${filler}`, 'bs=1M'], { stdio: 'ignore' });
   const large = 'x'.repeat(1024 * 1024);
-  for (let written = 0; written < 8; ) {
+  for (let written = 0; written < 8;) {
     await etcdctl([other], ['put', 'large'], large).then(
       () => written++,
       () => moreAnswers(1),

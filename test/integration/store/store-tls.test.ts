@@ -68,7 +68,7 @@ t.test('etcdctl gets in with a certificate, and only with one', async (t) => {
   const { stdout } = await etcdctl(`--cert=${file('cert')}`, `--key=${file('key')}`, 'get', 'a', '--print-value-only');
   t.equal(stdout.trim(), '1');
   // Members make themselves known soon after they start; then clients find all of them through one.
-  for (let known = 0; known < 2; ) {
+  for (let known = 0; known < 2;) {
     const status = await etcdctl(`--cert=${file('cert')}`, `--key=${file('key')}`, 'endpoint', 'status', '--cluster');
     known = status.stdout
       .trim()

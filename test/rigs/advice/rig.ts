@@ -51,7 +51,7 @@ while (chosen.length > 0)
   await withCleanUp(async (scope) => {
     const site = new AdviceSite(scope, programsIn(options.dist), 1000 * options.timeout);
     await site.start();
-    for (let isWhole = true; isWhole && chosen.length > 0; ) {
+    for (let isWhole = true; isWhole && chosen.length > 0;) {
       isWhole = await passes(site, chosen.shift());
       counts[isWhole ? 'passed' : 'failed']++;
     }

@@ -77,7 +77,7 @@ export class Baseline {
 
   async #settle(row: Row, deadline: number): Promise<string[]> {
     row.slow = undefined;
-    for (const start = Date.now(); ; ) {
+    for (const start = Date.now(); ;) {
       row.last = await row.measure.read(row.host, this.#cluster);
       const names = grown(row.baseline, row.last, row.measure.allowance);
       if (names.length === 0 || Date.now() > deadline) return names;

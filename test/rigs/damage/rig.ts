@@ -48,7 +48,7 @@ async function runOnNewSite(scope: Scope, layout: string, tried: Set<string>): P
 
 for (const layout of chosen) {
   const tried = new Set<string>();
-  for (let isDone = false; !isDone; ) isDone = await withCleanUp((scope) => runOnNewSite(scope, layout, tried));
+  for (let isDone = false; !isDone;) isDone = await withCleanUp((scope) => runOnNewSite(scope, layout, tried));
 }
 console.log(`${counts.passed} passed, ${counts.failed} failed`);
 finish(counts.failed === 0 && counts.passed > 0);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seed as firstSeed } from '../../../daemon/lib/testing/seed.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { comparable, differencesOf } from './differences.ts';
@@ -178,7 +178,10 @@ export async function compareHistories(pair: Pair, only: RegExp): Promise<void> 
   for (const [kind, subject] of Object.entries(subjects).filter(([one]) => only.test(one))) {
     for (let seed = firstSeed; seed < firstSeed + histories; seed++) {
       const told: string[] = [];
-      for (const request of fc.sample(writesTo(subject, `history-${seed}`), { seed, numRuns: steps, unbiased: true })) {
+      for (const request of await fc.sample(fc.noBias(writesTo(subject, `history-${seed}`)), {
+        seed,
+        numRuns: steps,
+      })) {
         const [ours, theirs] = await pair.send(request);
         const differences = differencesOf(comparable(ours), comparable(theirs));
         const step = `${request.path.slice(subject.collection.length)} ${JSON.stringify(request.body)}`;

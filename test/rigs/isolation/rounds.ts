@@ -12,7 +12,6 @@
 // stop pruning unreported, nor start many restics.
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { groupBy } from '../../../daemon/lib/group-by.ts';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
 import { enterOwnHost } from '../../harness/own-host.ts';
 import { choose, finish, log, optionsOf } from '../program.ts';
@@ -35,7 +34,7 @@ const findings = new Findings((finding) => {
 
 function printReport(): void {
   for (const [what, count] of Object.entries(findings.counts).sort()) log(`${count} ${what}`);
-  for (const [kind, ofKind] of groupBy(findings.all(), (finding) => finding.kind)) {
+  for (const [kind, ofKind] of Map.groupBy(findings.all(), (finding) => finding.kind)) {
     process.stdout.write(`\n${kind}\n`);
     for (const finding of ofKind) {
       const { summary, count, activity, round } = finding;

@@ -32,7 +32,7 @@ export async function cutsOf(
   const cuts: Cut[] = [];
   await operations[name]!.prepare?.(site, random);
   const done = operations[name]!.run(site).then(() => true);
-  for (let states = 0, last = site.disk.writes(); !(await Promise.race([done, delay(pollIntervalMs, false)])); ) {
+  for (let states = 0, last = site.disk.writes(); !(await Promise.race([done, delay(pollIntervalMs, false)]));) {
     const writes = site.disk.writes();
     if (writes === undefined || writes === last) continue;
     const slot = ++states <= count ? states - 1 : random.below(states);

@@ -16,15 +16,7 @@ export interface ScheduleResult {
 }
 
 type Misfortune =
-  | 'crash'
-  | 'crashLeader'
-  | 'blackout'
-  | 'partition'
-  | 'isolateLeader'
-  | 'heal'
-  | 'change'
-  | 'compact'
-  | 'transfer';
+  'crash' | 'crashLeader' | 'blackout' | 'partition' | 'isolateLeader' | 'heal' | 'change' | 'compact' | 'transfer';
 
 const membershipTrouble: readonly Misfortune[] = [
   'change',

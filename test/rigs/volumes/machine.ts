@@ -49,7 +49,7 @@ export class Machine {
   /** Stops all its processes where they are, and returns them. */
   pause(): number[] {
     const stopped = new Set<number>();
-    for (let before = -1; before !== stopped.size; ) {
+    for (let before = -1; before !== stopped.size;) {
       before = stopped.size;
       for (const pid of this.node.ownProcesses()) stopped.add(pid);
       killProcesses([...stopped], 'SIGSTOP');

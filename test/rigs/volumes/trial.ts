@@ -104,7 +104,7 @@ async function strikeIn(scene: Scene, order: Order, trial: Trial): Promise<Strik
     const waitMs = trial.percent < 100 ? (trial.percent / 100) * durationMs : timeoutMs;
     if (recover === undefined) await Promise.race([end.arrived, delay(waitMs, undefined, { ref: false })]);
     recover ??= await fault.strike(scene);
-    for (const deadline = Date.now() + timeoutMs; !recover && !end.hasArrived && Date.now() < deadline; ) {
+    for (const deadline = Date.now() + timeoutMs; !recover && !end.hasArrived && Date.now() < deadline;) {
       await delay(pollIntervalMs);
       recover = await fault.strike(scene);
     }

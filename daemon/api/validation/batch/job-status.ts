@@ -180,7 +180,7 @@ function overlapError({ spec }: Job, { completedIndexes = '', failedIndexes = ''
   if ([completedIndexes, failedIndexes].some((text) => typeof countIndexes(text, completions) === 'string'))
     return false;
   const [completed, failed] = [intervals(completedIndexes), intervals(failedIndexes)];
-  for (let i = 0, j = 0; i < completed.length && j < failed.length; ) {
+  for (let i = 0, j = 0; i < completed.length && j < failed.length;) {
     const [one, other] = [completed[i]!, failed[j]!];
     if (one[0] <= other[1] && other[0] <= one[1]) {
       return `failedIndexes and completedIndexes overlap at index: ${Math.max(one[0], other[0])}`;

@@ -4,7 +4,7 @@ import { Gauge } from 'prom-client';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import { formatTime } from '../../../apimachinery/time.ts';
 import { type ComponentStatus, type Report, reported } from '../../../lib/components/component.ts';
-import { inTurns } from '../../../lib/group-by.ts';
+import { inTurns } from '../../../lib/in-turns.ts';
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { otherVolumeReason } from '../../rules/backup-opt-out.ts';
 import { type BackupState, type TaskName, taskNames } from '../../rules/backup-state.ts';

@@ -1,7 +1,6 @@
 // Chooses the backups that pruning removes. `keep` applies as in `restic forget`, with periods in UTC.
 
 import { type Keep, keepRules } from '../../../config/backup-config.ts';
-import { groupBy } from '../../../lib/group-by.ts';
 import { completeBackups, consistentBackups, isDatedAhead, newestFirst } from '../../../restic/backup-order.ts';
 import { type Backup, hasId } from '../../../restic/backups.ts';
 import { prunablePartOf } from '../../../restic/diverged-backups.ts';
@@ -77,12 +76,12 @@ export function backupsToForget(backups: readonly Backup[], pruning: Pruning): B
       incarnation === origin.incarnation &&
       (kind !== 'volume' || claimUid !== undefined),
   );
-  const prunable = [...groupBy(own, ({ volume }) => volume)].flatMap(([volume, series]) =>
+  const prunable = [...Map.groupBy(own, ({ volume }) => volume)].flatMap(([volume, series]) =>
     prunablePartOf(series, volume === undefined ? new Set(rememberedSnapshots) : lastOperations),
   );
   const needed = [consistentBackups(own), completeBackups(own)];
   const surplus = new Set(
-    [...groupBy(prunable, ({ kind, claimUid, orderedBy }) => `${kind} ${claimUid} ${orderedBy}`).values()]
+    [...Map.groupBy(prunable, ({ kind, claimUid, orderedBy }) => `${kind} ${claimUid} ${orderedBy}`).values()]
       .flatMap((series) => surplusOf(series, pruning, needed))
       .filter((backup) => !beingRestored.some((id) => hasId(backup, id))),
   );

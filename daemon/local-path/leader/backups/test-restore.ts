@@ -4,7 +4,6 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Repository } from '../../../config/backup-config.ts';
 import { errorMessage } from '../../../lib/errors.ts';
-import { groupBy } from '../../../lib/group-by.ts';
 import { runProgram } from '../../../lib/run-program.ts';
 import { NotEnoughSpace, type SpareSpace } from '../../../lib/spare-space.ts';
 import { type Backup, listBackups, shortId } from '../../../restic/backups.ts';
@@ -94,7 +93,7 @@ export async function testRestore(
   const { repository, origin, dataDir, verifySnapshot } = options;
   const backups = await listBackups(repository, await origin(), { signal, dataDir });
   const ofVolumes = backups.filter(({ kind }) => kind === 'volume');
-  const latest = [...groupBy(ofVolumes, ({ namespace, claim }) => `${namespace}/${claim}`)]
+  const latest = [...Map.groupBy(ofVolumes, ({ namespace, claim }) => `${namespace}/${claim}`)]
     .sort(([a], [b]) => a.localeCompare(b))
     .flatMap(([, series]) => series.slice(0, 1));
   const result = await restoreVolume(options, latest, turn, signal);

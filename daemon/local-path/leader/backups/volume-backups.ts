@@ -11,7 +11,6 @@ import type { Lister } from '../../../client/informer.ts';
 import { backoffMs } from '../../../lib/backoff.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/errors.ts';
-import { groupBy } from '../../../lib/group-by.ts';
 import { clockToleranceMs } from '../../../restic/backup-order.ts';
 import { scheduleUser } from '../../../restic/backups.ts';
 import { claimsAtOneMoment, consistencyOf } from '../../rules/backup-consistency.ts';
@@ -130,7 +129,7 @@ export class VolumeBackups {
         (b.record.round ?? 0) - (a.record.round ?? 0) ||
         (b.record.failures ?? 0) - (a.record.failures ?? 0),
     );
-    const ready = [...groupBy(waiting, ({ node }) => node).values()].flatMap((ofNode) => {
+    const ready = [...Map.groupBy(waiting, ({ node }) => node).values()].flatMap((ofNode) => {
       for (const covered of ofNode.toReversed()) {
         const group = this.#groupOf(covered, all);
         if (group.every(({ volume }) => operationOf(volume) === undefined)) return [group];

@@ -68,7 +68,7 @@ export class VolumeOperationController {
   }
 
   async #run(name: string): Promise<void> {
-    for (let hasMore = true; hasMore && !this.#isStopped; ) {
+    for (let hasMore = true; hasMore && !this.#isStopped;) {
       const step: StepInFlight = { ending: new AbortController() };
       this.#steps.set(name, step);
       try {

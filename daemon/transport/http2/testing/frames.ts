@@ -35,7 +35,7 @@ export interface Frame {
 /** Those that are whole. */
 export function framesIn(bytes: Buffer): Frame[] {
   const frames: Frame[] = [];
-  for (let at = 0; at + frameHeaderBytes <= bytes.length; ) {
+  for (let at = 0; at + frameHeaderBytes <= bytes.length;) {
     const end = at + frameHeaderBytes + bytes.readUIntBE(at, 3);
     if (end > bytes.length) break;
     const payload = bytes.subarray(at + frameHeaderBytes, end);

@@ -24,7 +24,7 @@ const afterwards = [...Object.keys(operations), 'join', 'join', 'restore', 'old-
 
 function* chooseSteps(cluster: Cluster, count: number, random: Random): Generator<string> {
   yield* ['join:2', 'join:3', 'join:4', `snapshot:${random.between(1, 3)}`, `image:${random.between(1, 3)}`];
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     const isMixed = operations.upgrade.on(cluster).length > 0;
     const name = random.pick(isMixed ? whileMixed : afterwards);
     const hosts = operations[name].on(cluster);

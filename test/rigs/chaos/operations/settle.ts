@@ -55,7 +55,7 @@ export async function settle(cluster: Cluster): Promise<void> {
   const pod = `pod-${cluster.nextNumber()}`;
   let followed = 0;
   let held: string[][] | undefined;
-  for (let end = Date.now() + timeoutMs; held === undefined; ) {
+  for (let end = Date.now() + timeoutMs; held === undefined;) {
     for (const host of cluster.hostsThatAre('on')) {
       if (!(await followAdvice(cluster, host))) continue;
       if (++followed > maxAdvice) throw new Error(`the advice of ${host.name} does not help`);

@@ -87,7 +87,7 @@ async function setKeysAs(rig: Rig, step: Step, tenant: Tenant, node: TestNode, k
   const composed = rig.vocabulary.composedKeys.map((key): [string, string[]] => [key, []]);
   const ingresses = resourceOf(rig.api, 'Ingress');
   // An Ingress with one annotation that cannot be honoured is not served, so each gets few.
-  for (const forIngresses = valuesFor('composed', composed, 8); forIngresses.length > 0; )
+  for (const forIngresses = valuesFor('composed', composed, 8); forIngresses.length > 0;)
     await add(ingresses, forIngresses.splice(0, 2));
   for (const { item: resource, turn } of step.deal(tenant.namespace, tenant.creatable, 2))
     await add(resource, [

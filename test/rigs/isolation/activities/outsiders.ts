@@ -18,7 +18,7 @@ function requestFor(name: string, client: Client): object | undefined {
 async function callAll({ findings }: Rig, actor: string, client: Client, endpoint: Endpoint): Promise<void> {
   const names = methodsAt(endpoint).map(([name]) => name);
   // A refusal may end the connection. The remaining methods then get a new one.
-  for (let isReached: boolean | undefined = true; isReached && names.length > 0; )
+  for (let isReached: boolean | undefined = true; isReached && names.length > 0;)
     isReached = await withSession(endpoint, client, async (session) => {
       do {
         const name = names.pop()!;

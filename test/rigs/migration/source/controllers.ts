@@ -38,7 +38,7 @@ export const leaderControllers: readonly Controller[] = [
 export function runControllers(server: Server, controllers: readonly Controller[]): () => Promise<void> {
   const stop = new AbortController();
   const loops = controllers.map(async (controller) => {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       try {
         await controller(server);
         failures = 0;
