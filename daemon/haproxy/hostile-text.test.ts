@@ -62,7 +62,8 @@ function assertSafe(t, routing, atLeast: number): void {
   const directory = t.testdir();
   for (const [name, text] of configFiles(config, new Map())) {
     writeFileSync(join(directory, name), text);
-    t.notOk(new RegExp(`(^|\\s)${canary}|[^\\n -~]`).test(text), name);
+    // A user's name is one word, and may begin with the canary.
+    t.notOk(new RegExp(`(^|(?<!  user)\\s)${canary}|[^\\n -~]`).test(text), name);
   }
   const { status, stderr } = spawnSync('haproxy', ['-c', '-f', 'haproxy.cfg'], { cwd: directory, encoding: 'utf8' });
   t.equal(status, 0, stderr);
@@ -80,40 +81,39 @@ t.test('HAProxy accepts any annotation and path, and none is read as its configu
     'proxy-body-size': '1m',
     'use-regex': 'true',
   };
+  const valueAndPath = fc.tuple(after('', 'a', '/', 'https://a.test/', '10.0.0.1'), after('/', '/(.*)'));
+  const samples = await Promise.all(
+    honouredAnnotations.map((_, first) => fc.sample(valueAndPath, { seed: seed + first, numRuns: 20 })),
+  );
   const ingresses = honouredAnnotations.flatMap((name, first) =>
-    fc
-      .sample(fc.tuple(after('', 'a', '/', 'https://a.test/', '10.0.0.1'), after('/', '/(.*)')), {
-        seed: seed + first,
-        numRuns: 20,
-      })
-      .flatMap(([value, path], index) => {
-        const host = `h${first}-${index}`;
-        const make = (suffix, annotations) => ({
-          metadata: {
-            namespace: 'n',
-            name: host + suffix,
-            annotations: Object.fromEntries(
-              Object.entries(annotations).map(([key, text]) => [`nginx.ingress.kubernetes.io/${key}`, text]),
-            ),
-          },
-          spec: {
-            rules: [
-              {
-                host,
-                http: {
-                  paths: [path, '/'].map((one) => ({
-                    path: one,
-                    backend: { service: { name: 's', port: { number: 80 } } },
-                  })),
-                },
+    samples[first].flatMap(([value, path], index) => {
+      const host = `h${first}-${index}`;
+      const make = (suffix, annotations) => ({
+        metadata: {
+          namespace: 'n',
+          name: host + suffix,
+          annotations: Object.fromEntries(
+            Object.entries(annotations).map(([key, text]) => [`nginx.ingress.kubernetes.io/${key}`, text]),
+          ),
+        },
+        spec: {
+          rules: [
+            {
+              host,
+              http: {
+                paths: [path, '/'].map((one) => ({
+                  path: one,
+                  backend: { service: { name: 's', port: { number: 80 } } },
+                })),
               },
-            ],
-          },
-        });
-        if (!name.startsWith('canary'))
-          return make('', { ...(/^(cors|session|auth|limit)/.test(name) && enabling), [name]: value });
-        return [make('', {}), make('-canary', { canary: 'true', 'canary-by-header': 'x', [name]: value })];
-      }),
+            },
+          ],
+        },
+      });
+      if (!name.startsWith('canary'))
+        return make('', { ...(/^(cors|session|auth|limit)/.test(name) && enabling), [name]: value });
+      return [make('', {}), make('-canary', { canary: 'true', 'canary-by-header': 'x', [name]: value })];
+    }),
   );
   assertSafe(
     t,
@@ -228,9 +228,9 @@ t.test('HAProxy accepts any route, also one that no schema has checked', async (
     classes: [{ metadata: { name: 'c' }, spec: { controllerName: 'balsa.io/gateway' } }],
     gateways: [
       gateway('g', [{ name: 'http', port: 80, protocol: 'HTTP' }]),
-      ...fc
-        .sample(fc.oneof(fc.tuple(listener), junk), { seed, numRuns: 200 })
-        .map((one, index) => gateway(`g${index}`, one)),
+      ...(await fc.sample(fc.oneof(fc.tuple(listener), junk), { seed, numRuns: 200 })).map((one, index) =>
+        gateway(`g${index}`, one),
+      ),
     ],
     routes,
     grants: [],
