@@ -2,6 +2,7 @@ import { Agent as HttpAgent } from 'node:http';
 import { Agent, type RequestOptions } from 'node:https';
 import type { Duplex } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
+import { startTlsOver } from './tls-over-socket.ts';
 
 /** Makes the connection of a request, in place of TCP to its host and port. TLS runs on top. */
 export interface Dialer {
@@ -42,7 +43,8 @@ export class DialingAgent extends Agent {
   override createConnection(options: DialOptions, done: Done): Duplex | null | undefined {
     const { dialer, tunnelSignal } = options;
     if (dialer === undefined) return super.createConnection(options, done);
-    const secure = (socket: Duplex): Duplex => super.createConnection({ ...options, ...dialer.tls, ...{ socket } })!;
+    const secure = (socket: Duplex): Duplex =>
+      startTlsOver(socket, () => super.createConnection({ ...options, ...dialer.tls, ...{ socket } })!);
     return deliver(dialer.dial(tunnelSignal), secure, done);
   }
 }

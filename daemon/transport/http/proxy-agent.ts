@@ -6,6 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { hostPort } from '../../lib/host-port.ts';
 import type { DialOptions } from './dialer.ts';
 import { type HttpProxy, proxyFor } from './proxy-environment.ts';
+import { startTlsOver } from './tls-over-socket.ts';
 
 /** An https:// proxy is checked against the host's CAs, and is not shown the client certificate that is meant for the server. */
 export const connectToProxy = ({ protocol, host, port }: HttpProxy): Socket =>
@@ -56,8 +57,9 @@ export class ProxyAgent extends Agent {
     const port = Number(options.port);
     const proxy = this.#proxy ?? proxyFor({ protocol: 'https', host, port });
     const tunnel = proxy && { socket: await openTunnel(proxy, hostPort(host, port), options.tunnelSignal) };
+    const startTls = (): Duplex => super.createConnection({ ...options, ...tunnel })!;
     try {
-      use(super.createConnection({ ...options, ...tunnel })!);
+      use(tunnel ? startTlsOver(tunnel.socket, startTls) : startTls());
     } catch (error) {
       tunnel?.socket.destroy();
       throw error;
