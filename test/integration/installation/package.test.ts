@@ -42,7 +42,7 @@ await t.test('the same tree gives the same bytes', async (t) => {
   execFileSync('dpkg-deb', ['-e', first, inPackage('DEBIAN')]);
   const control = readFileSync(inPackage('DEBIAN/control'), 'utf8');
   t.match(control, /^Package: balsa\nVersion: \d+\.\d+\.\d+\n/);
-  t.match(control, /^Depends: nodejs \(>= 20\), /m, 'no older Node will do');
+  t.match(control, /^Depends: nodejs \(>= 26\), /m, 'no older Node will do');
   const linked = /librocksdb\.so\.([\d.]+) /.exec(
     execFileSync('ldd', [inPackage('usr/lib/balsa/native/store.node')], { encoding: 'utf8' }),
   )?.[1];
