@@ -10,6 +10,8 @@ const boundedCaches = [
   /#history|#pastVersions|#filling|\bobject\.(metadata|spec|status)/, // The watch cache.
   /#batches/, // The network view's log.
   /\b(older|newer)\b|\bvalue\.event\b/, // The lists of BoundedCache.
+  /(lastOfFamily|parsed\d*|programs|verified)\.#entries|^#entries\.value\.(identity|problem|_sessionCache)/, // Their entries.
+  /#tree|#evaluate/, // The CEL programs in one of them.
   /#tail/, // The end of the Raft log.
   /recentLines/,
   /usageRecorder/,

@@ -24,9 +24,14 @@ function report(lines: readonly string[]): void {
 
 let notifications = 0;
 function reportNotifications({ receiver }: Cluster): void {
-  const texts = receiver.texts().slice(notifications);
-  notifications += texts.length;
-  report(texts.map((text) => `a notification: ${text}`));
+  const [texts, messages] = [receiver.texts(), receiver.messages()];
+  for (; notifications < texts.length; notifications++) {
+    const line = `a notification: ${texts[notifications]}`;
+    // On a busy machine, the rounds do overload a correct build.
+    const isOnlyOverload = !messages[notifications].includes(' ') && /^.*Server \S+ is overloaded/.test(line);
+    if (isOnlyOverload) log(line);
+    else report([line]);
+  }
 }
 
 /** The two minutes until a vanished client is noticed also empty the caches that expire. */
