@@ -1,11 +1,12 @@
 // Checks of options against this host: its files, addresses and capacity.
-import { accessSync, constants, type Stats, statSync } from 'node:fs';
+import { accessSync, constants, statSync } from 'node:fs';
 import { cpus, networkInterfaces, totalmem } from 'node:os';
 import { dirname } from 'node:path';
 import { readTextFile } from '../../apimachinery/text-file.ts';
-import { errorMessage, ifMissing } from '../../lib/errors.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import { isWildcard } from '../../lib/host-port.ts';
 import { canonicalIp, cidrsContain, isIpv6 } from '../../lib/ip.ts';
+import { statIfPresent } from '../../lib/stat-if-present.ts';
 import { isLocalAddress } from '../host-facts.ts';
 import { amountOf, kubeletSettings } from '../kubelet-settings.ts';
 import type { Config } from '../options.ts';
@@ -15,24 +16,17 @@ import { firstBad, type OptionCheck } from './check.ts';
 /** Returns what is wrong with a path. May throw an error of the file system. */
 type PathRule = (path: string, storedText: string | undefined) => string | false;
 
-/** `throwIfNoEntry` would also take a path below a file for missing. */
-function statOf(path: string): Stats | undefined {
-  try {
-    return statSync(path);
-  } catch (error) {
-    return ifMissing(undefined)(error);
-  }
-}
-
-const exists: PathRule = (path) => statOf(path) === undefined && 'does not exist: create it, or correct the path';
+const exists: PathRule = (path) =>
+  statIfPresent(path) === undefined && 'does not exist: create it, or correct the path';
 const directory: PathRule = (path) =>
   exists(path, undefined) || (!statSync(path).isDirectory() && 'is not a directory: correct the path');
 /** balsad creates it if it is missing. */
-const ownDirectory: PathRule = (path) => statOf(path) !== undefined && directory(path, undefined);
+const ownDirectory: PathRule = (path) => statIfPresent(path) !== undefined && directory(path, undefined);
 
 const logFile: PathRule = (path) => {
-  if (statOf(path)?.isDirectory()) return 'is a directory: name a file in it';
-  if (statOf(dirname(path)) !== undefined) accessSync(statOf(path) ? path : dirname(path), constants.W_OK);
+  if (statIfPresent(path)?.isDirectory()) return 'is a directory: name a file in it';
+  if (statIfPresent(dirname(path)) !== undefined)
+    accessSync(statIfPresent(path) ? path : dirname(path), constants.W_OK);
   return false;
 };
 
@@ -136,7 +130,7 @@ export const hostChecks: readonly OptionCheck[] = [
     severity: 'warn',
     problem({ containerRuntimeEndpoint }) {
       const socket: PathRule = (path) =>
-        !statOf(path)?.isSocket() && 'is not a socket: start the runtime, or correct the path';
+        !statIfPresent(path)?.isSocket() && 'is not a socket: start the runtime, or correct the path';
       const path = socketOf(containerRuntimeEndpoint);
       return path.startsWith('/') && pathProblem(path, socket);
     },
@@ -171,7 +165,7 @@ export const hostChecks: readonly OptionCheck[] = [
     severity: 'warn',
     problem: ({ swapBehavior }) =>
       swapBehavior === 'LimitedSwap' &&
-      statOf('/sys/fs/cgroup/cgroup.controllers') === undefined &&
+      statIfPresent('/sys/fs/cgroup/cgroup.controllers') === undefined &&
       'no container gets swap on cgroup v1: boot with systemd.unified_cgroup_hierarchy=1',
   },
   {
