@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import t from 'tap';
-import { readKubeconfig, writeKubeconfig } from './kubeconfig.ts';
+import { listedKubeconfigs, readKubeconfig, writeKubeconfig } from './kubeconfig.ts';
 
 t.test('what is written is read again, each server by its own address too', async (t) => {
   const credentials = { ca: 'CA', cert: 'CERT', key: 'KEY' };
@@ -46,4 +46,11 @@ clusters: [{name: k, cluster: {server: 'https://k', certificate-authority: ca.cr
   const common = { server: 'https://k', ca: 'CA', token: 'first' };
   t.same(readKubeconfig(files), { ...common, namespace: 'shop' });
   t.same(readKubeconfig(files, 'd'), common);
+});
+
+t.test('a path of KUBECONFIG below a file is an error, so the next cluster does not take its place', async (t) => {
+  const directory = t.testdir({ config: '', other: '' });
+  const listed = (first: string) => listedKubeconfigs({ KUBECONFIG: `${directory}/${first}:${directory}/other` });
+  t.same(listed('absent'), [join(directory, 'other')]);
+  t.throws(() => listed('config/staging'), { code: 'ENOTDIR' });
 });

@@ -1,10 +1,10 @@
-import { statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import { lineOfField } from '../apimachinery/source-lines.ts';
 import { InputError, readTextFile } from '../apimachinery/text-file.ts';
 import { readSingleMap } from '../apimachinery/yaml-reader.ts';
+import { statIfPresent } from '../lib/stat-if-present.ts';
 
 /** A kubeconfig's context: one server and one user. */
 export interface KubeconfigContext {
@@ -214,7 +214,7 @@ export function listedKubeconfigs(environment: NodeJS.ProcessEnv = process.env):
   const listed = environment['KUBECONFIG']?.split(':').filter((path) => path !== '') ?? [];
   if (listed.length === 0) return undefined;
   // A file that the user may not read is not missing.
-  const present = listed.filter((path) => statSync(path, { throwIfNoEntry: false }) !== undefined);
+  const present = listed.filter((path) => statIfPresent(path) !== undefined);
   if (present.length === 0)
     throw new MissingKubeconfigError(
       `no kubeconfig: KUBECONFIG names ${listed.join(':')}, which does not exist; correct or unset it`,
