@@ -21,3 +21,7 @@ t.test('what a data directory says of its node', async (t) => {
   writeFileSync(join(dataDir, 'pki/ca.crt'), 'damaged');
   t.match(gatherNodeFacts(dataDir).problem, /ca\.crt holds no certificate/);
 });
+
+t.test('a data directory that is a file is a problem', async (t) => {
+  t.match(gatherNodeFacts(join(t.testdir({ file: '' }), 'file')), { problem: /ENOTDIR/ });
+});

@@ -1,10 +1,11 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { certifiedAddress } from '../../daemon/cluster/pki/certified-address.ts';
 import { caRows, isOwnCa } from '../../daemon/cluster/pki/layout.ts';
 import { defaultNodeIp } from '../../daemon/config/host-facts.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
+import { statIfPresent } from '../../daemon/lib/stat-if-present.ts';
 import { certificatesOf } from '../../daemon/transport/tls/bundle.ts';
 
 export interface CaFact {
@@ -39,7 +40,7 @@ function readCas(dataDir: string): CaFact[] {
 export function gatherNodeFacts(dataDir: string): NodeFacts {
   try {
     // `existsSync` cannot tell a directory that is closed to this user from none.
-    statSync(join(dataDir, 'pki'), { throwIfNoEntry: false });
+    statIfPresent(join(dataDir, 'pki'));
     const lastAddress = certifiedAddress(dataDir);
     const held = Object.values(networkInterfaces())
       .flat()

@@ -11,6 +11,7 @@ t.test('a file is replaced only when asked, also if it appears during the collec
   t.equal(readFileSync(file, 'utf8'), 'mine');
   t.throws(() => checkDestination(join(directory, 'folder'), true), /not a regular file/);
   t.throws(() => checkDestination(join(directory, 'absent/file'), true), /cannot write/);
+  t.throws(() => checkDestination(join(file, 'below'), true), /cannot write.*ENOTDIR/);
 
   saveArchive(file, Buffer.from('new'), true);
   t.same([readFileSync(file, 'utf8'), statSync(file).mode & 0o777], ['new', 0o600]);

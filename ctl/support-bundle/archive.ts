@@ -10,7 +10,8 @@ import { renameDurably, writeNewFile } from '../../daemon/lib/replace-file.ts';
 /** Throws if the file could not be written, or would replace something unasked. */
 export function checkDestination(file: string, mayReplace: boolean): void {
   try {
-    accessSync(dirname(file), constants.W_OK);
+    // With the slash, a file in the directory's place fails too.
+    accessSync(`${dirname(file)}/`, constants.W_OK);
   } catch (error) {
     throw new Error(`cannot write ${file}: ${errorMessage(error)}`);
   }
