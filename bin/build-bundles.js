@@ -4,7 +4,6 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import '../daemon/lib/node-version.js';
 import { isAlive } from './process-lock.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));

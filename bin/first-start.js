@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import '../daemon/lib/node-version.js';
+import '../daemon/lib/exit-on-old-node.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const storeAddon = join(root, 'dist/native/store.node');

@@ -3,8 +3,11 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { nodeVersionProblem } from '../daemon/lib/node-version.js';
 import { hasBundles } from './build-bundles.js';
 import { withLock } from './process-lock.js';
+
+if (nodeVersionProblem !== undefined) throw new Error(nodeVersionProblem);
 
 const setup = fileURLToPath(new URL('../scripts/setup.mjs', import.meta.url));
 

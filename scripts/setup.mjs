@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import '../daemon/lib/exit-on-old-node.js';
 import { buildBundles, hasBundles } from '../bin/build-bundles.js';
 import { missingPrerequisites, onPath } from './prerequisites.mjs';
 

@@ -1,0 +1,23 @@
+import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
+import t from 'tap';
+import { projectRoot } from './lib/project-files.ts';
+
+const tooOld = 'balsa: Node.js 24.1.0 is too old: install Node.js 26 or newer';
+
+/** Runs this Node.js, which then gives its version as `version`. */
+function runAs(version: string, ...args: string[]): SpawnSyncReturns<string> {
+  const pretend = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '${version}' })`;
+  return spawnSync(process.execPath, ['--import', pretend, ...args], { cwd: projectRoot, encoding: 'utf8' });
+}
+
+t.test("on an old Node.js, the import of balsa/testing throws, and the caller's process goes on", async (t) => {
+  const caller = "import('balsa/testing').then(() => console.log('imported'), (error) => console.log(String(error)))";
+  t.has(runAs('24.1.0', '--eval', caller), { status: 0, stdout: `Error: ${tooOld}\n` });
+  t.has(runAs('26.0.0', '--eval', caller), { status: 0, stdout: 'imported\n' });
+});
+
+t.test('on an old Node.js, the commands exit with a message', async (t) => {
+  for (const program of ['bin/balsad.js', 'bin/balsactl.js'])
+    t.has(runAs('24.1.0', program, '--version'), { status: 1, stderr: `${tooOld}\n` }, program);
+  t.has(runAs('24.1.0', '--eval', "import('./scripts/setup.mjs')"), { status: 1, stderr: `${tooOld}\n` }, 'setup');
+});
