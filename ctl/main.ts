@@ -1,3 +1,4 @@
+import '../daemon/lib/exit-on-old-node.js';
 import { runBalsactl } from './run.ts';
 
 await runBalsactl();

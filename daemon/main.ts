@@ -1,3 +1,4 @@
+import './lib/exit-on-old-node.js';
 import { resolve } from 'node:path';
 import { CommanderError } from 'commander';
 import { finishReplacement } from './cluster/backup/replace-state.ts';

@@ -1,5 +1,7 @@
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import t from 'tap';
+import { bundle, compact } from './bundle.mjs';
 import { projectRoot } from './lib/project-files.ts';
 
 const tooOld = 'balsa: Node.js 24.1.0 is too old: install Node.js 26 or newer';
@@ -20,4 +22,11 @@ t.test('on an old Node.js, the commands exit with a message', async (t) => {
   for (const program of ['bin/balsad.js', 'bin/balsactl.js'])
     t.has(runAs('24.1.0', program, '--version'), { status: 1, stderr: `${tooOld}\n` }, program);
   t.has(runAs('24.1.0', '--eval', "import('./scripts/setup.mjs')"), { status: 1, stderr: `${tooOld}\n` }, 'setup');
+});
+
+t.test('on an old Node.js, the bundles exit with that message too', async (t) => {
+  const dist = t.testdir({ 'package.json': '{"type":"module"}' });
+  await bundle({ balsad: 'daemon/main.ts', balsactl: 'ctl/main.ts' }, dist, {}, compact);
+  for (const program of ['balsad.js', 'balsactl.js'])
+    t.has(runAs('24.1.0', join(dist, program), '--version'), { status: 1, stderr: `${tooOld}\n` }, program);
 });
