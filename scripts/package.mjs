@@ -44,6 +44,8 @@ const { values } = parseArgs({
     out: { type: 'string', default: 'dist' },
   },
 });
+if (values['node-licence'] !== undefined && !values['with-node'])
+  throw new Error('--node-licence needs --with-node: add that, or leave the licence out');
 
 const licences = 'usr/share/doc/balsa/licences';
 
