@@ -9,4 +9,8 @@ export const gateJobs = (seed: number): Job[] => [
   jobOfRig(['year', `--layout=${seed % 2 === 0 ? 'one-machine' : 'server-and-agents'}`]),
   jobOfFile('test/stacks/upgrade.test.ts'),
   jobOfRig(['e2e', 'conformance-parallel']),
+  // The rotation's jobs of these rigs are too long for every release, so the gate has short forms.
+  jobOfRig(['raft', '--minutes=1']),
+  jobOfRig(['control-plane', '--minutes=1']),
+  jobOfRig(['chaos', '--minutes=2']),
 ];
