@@ -59,3 +59,19 @@ t.test('planted leaks are found in real snapshots, and named after their field o
     'planted.inField',
   ]);
 });
+
+t.test('timers that are left running are found, and cleared ones are not', async (t) => {
+  const file = join(t.testdir(), 'heap.json');
+  const leaksOfTimers = (end: (timer: NodeJS.Timeout) => void): string[] => {
+    const history: CensusAfterRound[] = [];
+    for (let round = 0; round <= intervalsToJudge; round++) {
+      // As the deadlines of watches, each has a duration of its own.
+      for (let i = 0; i < 20; i++) end(setTimeout(() => {}, 1_800_000 + 20 * round + i).unref());
+      history.push({ round, census: takeCensusFrom(writeHeapSnapshot(file)) });
+    }
+    return findLeaks(history).filter((leak) => /timerList|_idle/.test(leak));
+  };
+
+  t.same(leaksOfTimers(clearTimeout), []);
+  t.not(leaksOfTimers(() => {}).length, 0);
+});

@@ -17,6 +17,12 @@ const boundedCaches = [
   /usageRecorder/,
 ];
 
+/**
+ * Node.js keeps an empty list for each duration of an unreferenced timer that was cleared, until that time is over.
+ * The deadlines of watches are random, and up to an hour. A timer that still runs counts under a field of its list.
+ */
+const emptyTimerLists = /timerListMap$/;
+
 export interface CensusAfterRound {
   readonly round: number;
   readonly census: HeapCensus;
@@ -31,7 +37,7 @@ export function findLeaks(history: readonly CensusAfterRound[]): string[] {
   const alwaysGains = (counts: number[]): boolean =>
     counts.slice(1).every((count, i) => count - counts[i] >= leastGainPerRound * (last[i + 1].round - last[i].round));
   // V8's own roots have no name.
-  const owners = [...last.at(-1).census.keys()].filter((owner) => owner !== '');
+  const owners = [...last.at(-1).census.keys()].filter((owner) => owner !== '' && !emptyTimerLists.test(owner));
   return owners
     .filter((owner) => alwaysGains(countsOf(owner)) && !boundedCaches.some((cache) => cache.test(owner)))
     .map((owner) => `${owner}: ${countsOf(owner).join(' -> ')}`);
