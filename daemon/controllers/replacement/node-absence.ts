@@ -31,10 +31,19 @@ export function recordAbsences(context: ControllerContext): void {
     const node = informer.lister.get(name);
     if (node && isOutdated(node)) await writeAbsence(context, node, currentAbsence(node, context.now()));
   });
-  const onNode = (node: Node): void => {
-    if (isOutdated(node) && informer.lister.list().length > 1) queue.add(keyOf(node));
+  /** The absence of a cluster's only node crowds no other, so its record waits for a second node. */
+  let onlyNode: string | undefined;
+  const onUpdate = (node: Node): void => {
+    if (!isOutdated(node)) return;
+    if (absenceOf(node) === undefined && informer.lister.list().length === 1) onlyNode = keyOf(node);
+    else queue.add(keyOf(node));
   };
-  const informer = context.watch(nodes, { onAdd: onNode, onUpdate: onNode });
+  const onAdd = (node: Node): void => {
+    if (onlyNode !== undefined) queue.add(onlyNode);
+    onlyNode = undefined;
+    onUpdate(node);
+  };
+  const informer = context.watch(nodes, { onAdd, onUpdate });
 }
 
 export async function writeAbsence(context: ControllerContext, node: Node, absence: string | undefined): Promise<void> {

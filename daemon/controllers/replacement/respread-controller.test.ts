@@ -103,3 +103,21 @@ t.test('a move that a quota refuses is taken back', async (t) => {
   t.match((await cluster.eventTexts()).join(), /FailedCreate.*exceeded quota/);
   t.notOk((await cluster.all(replicasets))[0]?.status?.conditions?.length, 'no ReplicaFailure remains');
 });
+
+t.test('an absence ends with the return, also if the other nodes have been removed', async (t) => {
+  const cluster = await ThreeNodes.start(t);
+  await cluster.cordon('b');
+  for (const name of ['a', 'c']) await cluster.client.delete(nodes, { name });
+  await cluster.cordon('b', false);
+  t.match(absenceOf(await cluster.get(nodes, 'b')), /Z\/.+Z$/);
+});
+
+t.test("an only node's absence is recorded once a second node joins", async (t) => {
+  const cluster = await ThreeNodes.start(t);
+  for (const name of ['a', 'c']) await cluster.client.delete(nodes, { name });
+  await cluster.cordon('b');
+  t.equal(absenceOf(await cluster.get(nodes, 'b')), undefined);
+  await cluster.client.create(nodes, { metadata: { name: 'd' } });
+  await cluster.advance(1);
+  t.match(absenceOf(await cluster.get(nodes, 'b')), /Z\/$/);
+});
