@@ -323,6 +323,7 @@ await t.test('every command that it suggests runs, and each that changes somethi
   };
   await Promise.all([work(), work(), work()]);
   const heals = async (name: string) => {
+    await setups[name].reconcile?.(placeOf(name));
     const found = await ask(name, setups[name]).catch((error) => error);
     const isHealed = found.verdict === 'healthy' && !(name in healthy && found.causes.length > 0);
     if (isHealed || (setups[name].causes[0] === 'Finalizer' && /not found/.test(found.details))) return true;

@@ -31,6 +31,7 @@ export const edits: Record<string, string> = {
   'host-port': '/hostPort/d',
   'all-in-a-namespace': pullable,
   'stateful-set-with-a-bad-image': pullable,
+  'custom-resource-with-a-broken-pod': pullable,
   'budget-blocks-drain': rename('minAvailable: 1', 'minAvailable: 0'),
   'autoscaler-without-target': rename('name: wbe', 'name: web'),
   'alias-of-no-service': rename('externalName: none', 'externalName: web'),

@@ -43,6 +43,8 @@ export interface Setup {
   readonly next?: (place: Place) => Promise<unknown>;
   /** Runs before each question, for a state that the cluster would end. */
   readonly hold?: (place: Place) => Promise<unknown>;
+  /** Does the work of a custom resource's operator, once the suggested command has run. */
+  readonly reconcile?: (place: Place) => Promise<unknown>;
   /** The ids of all causes, in order. */
   readonly causes: readonly string[];
   readonly says: RegExp;
@@ -161,6 +163,11 @@ const servedWith = (pair) => [
   tlsSecret('cert', pair),
   ingress('shop', {}, { tls: [{ hosts: ['shop.example'], secretName: 'cert' }] }),
 ];
+
+async function applyWidgetPod(place: Place): Promise<void> {
+  const { pod } = (await place.waitFor('widget/blue', () => true)).spec;
+  await place.apply({ ...pod, metadata: { ...pod.metadata, ...(await ownedBy(place, 'widget/blue')) } });
+}
 
 export const broken: Record<string, Setup> = {
   'alias-of-an-address': {
@@ -754,8 +761,9 @@ export const broken: Record<string, Setup> = {
   },
   'custom-resource-with-a-broken-pod': {
     ask: 'widget/blue',
-    objects: [object('example.com/v1', 'Widget', 'blue')],
-    next: async (place) => place.apply(demoPod('blue', unpullable, await ownedBy(place, 'widget/blue'))),
+    objects: [object('example.com/v1', 'Widget', 'blue', { spec: { pod: demoPod('blue', unpullable) } })],
+    next: applyWidgetPod,
+    reconcile: applyWidgetPod,
     causes: ['ImagePull'],
     says: /Cause: pod\/blue/,
   },
