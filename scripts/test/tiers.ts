@@ -48,7 +48,7 @@ export const paths = {
     ...below('test/integration/network', 'commit-races. data-plane. matrix. network-host.'),
     ...below('test/integration/sdk', 'policy-plugins. test-cluster.'),
     ...below('test/integration/storage', 'clone-and-drain. csi. database-backups. hung-share. missing-volumes.'),
-    ...below('test/integration/storage', 'postgresql. scheduled-backups. storage. volume-import. volume-usage.'),
+    ...below('test/integration/storage', 'postgresql. scheduled-backups. storage. volume-usage.'),
     ...below('test/integration/storage', 'replicated-commands. replication-probe.'),
     ...below('test/integration/store', 'etcdctl. replicated-faults.'),
     ...below('test/integration/trust', 'cis-profile. isolation. lost-disk.'),

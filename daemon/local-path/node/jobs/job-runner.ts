@@ -9,7 +9,7 @@ import { own } from '../../../lib/own-keys.ts';
 import type { JobReply, JobRequest } from '../../rules/job.ts';
 import { operationOf, type VolumeOperation } from '../../rules/operation.ts';
 import { isReplicated } from '../../rules/replication/record.ts';
-import { type JobName, roleOf, ruleOf } from '../../rules/step-table.ts';
+import { type JobName, type OperationType, roleOf, ruleOf } from '../../rules/step-table.ts';
 import { isUnmade } from '../../rules/volume.ts';
 import type { Job, JobHost } from './job.ts';
 
@@ -27,9 +27,11 @@ interface RunningJob {
   reply: JobReply;
 }
 
+/** The operations that read their own volume's files. The others bring files, or delete a copy. */
+const readingTypes: readonly OperationType[] = ['Backup', 'Move', 'Convert'];
+
 function readsUnmadeVolume(volume: PersistentVolume, { type, source }: VolumeOperation, nodeName: string): boolean {
-  const isSource = type !== 'Restore' && source.node === nodeName && source.volume === volume.metadata.name;
-  return isSource && isUnmade(volume) && !isReplicated(volume);
+  return readingTypes.includes(type) && source.node === nodeName && isUnmade(volume) && !isReplicated(volume);
 }
 
 function startedUserOf({ spec }: PersistentVolume, { workers }: JobHost): Pod | undefined {
