@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
-import { buildAddons } from '../archive/addons.ts';
+import { buildAddons, buildDnsResponder } from '../archive/addons.ts';
 import { bundled } from '../archive/bundled.ts';
 import { type Architecture, architectures } from '../archive/contents.ts';
 import type { DebianFiles } from '../archive/debian-files.ts';
@@ -40,6 +40,7 @@ async function install(
   try {
     const [stage, built] = [join(scratch, 'stage'), join(scratch, 'native')];
     const addons = await buildAddons(architecture, debian.root, scratch, built);
+    await buildDnsResponder(architecture, scratch, built);
     if (!existsSync(directory)) {
       await addPrograms(debian, architecture, { addons, executables: [], makerBuilds }, stage, join(directory, 'lib'));
       symlinkSync('../libexec/node', join(stage, 'bin/node'));
@@ -53,8 +54,8 @@ async function install(
 }
 
 /**
- * Installs the archive's Node.js, containerd, runc, HAProxy, CNI plug-ins and addons (with its RocksDB), unless they are there.
- * Returns the variables with which tests use them.
+ * Installs the archive's Node.js, containerd, runc, HAProxy, CNI plug-ins, addons (with its RocksDB) and DNS responder,
+ * unless they are there. Returns the variables with which tests use them.
  */
 export async function shippedStack(): Promise<NodeJS.ProcessEnv> {
   const debian = shippedPackages();
@@ -65,7 +66,7 @@ export async function shippedStack(): Promise<NodeJS.ProcessEnv> {
   const versions = [...debian.debs().map((path) => basename(path)), ...checksums].join();
   // Not in the user's cache: other users run these programs too.
   const directory = `/opt/balsa-${hashOf(/^scripts\/archive\/(addons|contents|node|programs)\.ts$/, versions)}`;
-  const native = join(directory, `native-${hashOf(/^(native\/|binding\.gyp$)/)}`);
+  const native = join(directory, `native-${hashOf(/^(native\/|binding\.gyp$|scripts\/test\/shipped-stack\.ts$)/)}`);
   if (!existsSync(native)) await install(debian, makerBuilds, directory, native);
   return {
     PATH: [join(directory, 'bin'), join(fetchRclone(), 'bin'), process.env['PATH']].join(delimiter),

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { shippedStack } from '../../scripts/test/shipped-stack.ts';
 import { joinFlags } from '../harness/cluster.ts';
+import { installBuild } from '../harness/machines/storage-machine.ts';
 import { bootSystemdHost } from '../harness/machines/systemd-host.ts';
 import { Switch } from '../harness/namespace.ts';
 import { eventually, TestNode } from '../harness/test-node.ts';
@@ -28,12 +29,13 @@ t.teardown(async () => {
 });
 const kubectl = (words: string) => first.kubectl(words.split(' '), { timeout });
 
-/** The machine reads the build and the archive's programs from this host. */
+/** The machine gets a copy of the build, and reads the archive's programs from this host. */
 async function install(flags: readonly string[]): Promise<void> {
+  installBuild(join(project, 'dist'), join(host.root, 'srv'), stack['BALSA_NATIVE_DIR']);
   const launcher = `#!/bin/sh
     export PATH=${programs}/bin:$PATH:${programs}/fallback
     export BALSA_CNI_BIN_DIR=${programs}/cni BALSA_NATIVE_DIR=${stack['BALSA_NATIVE_DIR']}
-    exec node /mnt/dist/balsad.js ${flags.join(' ')}`;
+    exec node /srv/dist/balsad.js ${flags.join(' ')}`;
   writeFileSync(join(host.root, 'usr/bin/balsad'), launcher, { mode: 0o755 });
   await host.sh('cp /mnt/deploy/balsad.service /etc/systemd/system; systemctl enable --now balsad', timeout);
 }

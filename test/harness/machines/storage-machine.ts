@@ -22,8 +22,10 @@ export const extraPackages = () =>
   unpackPackages({ suite: 'bookworm', packages: ['xfsprogs', 'libinih1', 'liburcu8', 'socat'] });
 
 /** Puts a build where the machines look for it. Each balsad runs it from its next start on. */
-export function installBuild(dist: string, share: string): void {
+export function installBuild(dist: string, share: string, shippedNative = process.env['BALSA_NATIVE_DIR']): void {
   sh(`rsync --archive --exclude=types --exclude='*.map' ${dist}/ ${share}/dist`);
+  // The checkout's DNS responder is built by the default compiler, and may need a newer libstdc++ than the machines have.
+  sh(`install ${shippedNative}/balsa-dns ${share}/dist/native`);
   sh(`echo '{ "type": "module" }' > ${share}/package.json`);
   // Node.js writes its compile cache at an orderly exit, which the machines' balsad never has.
   sh(`NODE_COMPILE_CACHE=compile-cache node ${nodeOptions.join(' ')} dist/balsad.js --version`, share);

@@ -20,11 +20,11 @@ t.teardown(() => {
 });
 await Promise.all(machines.map((machine) => machine.start()));
 
-const one = startGuest(machines[0], '00000000', directory);
-const two = startGuest(machines[1], '2222abcd', directory);
+const addons = (await shippedStack())['BALSA_NATIVE_DIR']!;
+const one = startGuest(machines[0], '00000000', directory, addons);
+const two = startGuest(machines[1], '2222abcd', directory, addons);
 // The first machine uses Debian 12's drbd-utils, and the second the archive's.
-const archive = dirname((await shippedStack())['BALSA_NATIVE_DIR']!);
-await two.sh(`ln -sf /mnt${archive} /opt; ln -sf ${archive}/bin/drbd* /usr/local/sbin`);
+await two.sh(`ln -sf ${dirname(addons)}/bin/drbd* /usr/local/sbin`);
 
 const files = { dataFile: '/disk/replica', metadataFile: '/disk/metadata' };
 const port = 17400;

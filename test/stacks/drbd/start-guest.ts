@@ -1,18 +1,19 @@
 import { spawn } from 'node:child_process';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildSync } from 'esbuild';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import type { UmlMachine } from '../../harness/machines/uml-machine.ts';
 import type { Guest } from './guest.ts';
 
-/** Starts guest.ts for one copy. The machine sees this host's files in /mnt, and takes Node.js from there. */
-export function startGuest(machine: UmlMachine, copyId: string, directory: string): Guest {
+/** Starts guest.ts for one copy. The machine sees this host's files in /mnt, and runs the archive's Node.js and `addons`. */
+export function startGuest(machine: UmlMachine, copyId: string, directory: string, addons: string): Guest {
   const outfile = join(directory, `${copyId}.mjs`);
   const entryPoints = [join(projectRoot, 'test/stacks/drbd/guest.ts')];
   buildSync({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm' });
-  const node = `BALSA_NATIVE_DIR=/mnt${projectRoot}/build/Release /mnt${process.execPath}`;
-  const script = `test -d /mnt/usr || mount -t hostfs -o ro none /mnt; ${node} /mnt${outfile} ${copyId}`;
+  const archive = dirname(addons);
+  const script = `test -d /mnt/usr || mount -t hostfs -o ro none /mnt; ln -sf /mnt${archive} /opt
+    BALSA_NATIVE_DIR=${addons} ${archive}/bin/node /mnt${outfile} ${copyId}`;
   const child = spawn(...machine.enter(`sh -ec '${script}'`));
   child.stderr.pipe(process.stderr);
 
