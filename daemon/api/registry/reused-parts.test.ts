@@ -51,6 +51,12 @@ function write(resource: Resource<Subject>, old: Subject, { verb, fields, count,
     : client.patch(resource, key, body, { ...options, type: verb });
 }
 
+/**
+ * The cache holds a decoded object weakly. If it were collected between a read and an update, the update would be
+ * handled as that of a copy, whose `managedFields` get another place among the keys. So what was read is kept here.
+ */
+const readObjects = new Set<Subject>();
+
 /** Returns the stored text after each step. */
 async function play(
   resource: Resource<Subject>,
@@ -65,10 +71,13 @@ async function play(
   const storeKey = Buffer.from(`/registry/${resource.resource}/default/a`);
   const texts: string[] = [];
   for (const one of steps) {
-    await write(resource, held(await client.get(resource, key)), one);
+    const old = await client.get(resource, key);
+    readObjects.add(old);
+    await write(resource, held(old), one);
     texts.push((await server.store.range({ key: storeKey })).kvs[0]!.value.toString().replace(metadata!.uid!, ''));
   }
   await server.store.deleteRange({ key: storeKey });
+  readObjects.clear();
   return texts;
 }
 
