@@ -16,7 +16,7 @@ import { usesOf } from './ingress.ts';
 import { contents } from './namespace.ts';
 import { isKnownReady } from './pod-node.ts';
 import type { Workload } from './pod-owner.ts';
-import { hasSelector, isMeantFor, selects } from './selector.ts';
+import { isMeantFor, selects } from './selector.ts';
 
 const beside = <T extends KubernetesObject>(
   { metadata }: KubernetesObject,
@@ -28,7 +28,8 @@ const beside = <T extends KubernetesObject>(
 const servicesFor = (object: Workload, facts: Facts): Service[] =>
   beside(object, resources.services, facts).filter(
     (service) =>
-      selects(service, object) || (object.kind !== 'Pod' && hasSelector(service) && isMeantFor(service, object)),
+      selects(service, object) ||
+      (object.kind !== 'Pod' && service.spec.type !== 'ExternalName' && isMeantFor(service, object)),
   );
 
 function routesTo({ metadata }: Service, facts: Facts): KubernetesObject[] {

@@ -41,12 +41,14 @@ export const selects = (service: Service, object: Workload | Pod): boolean =>
 const stem = ({ metadata }: KubernetesObject): string =>
   (metadata?.name ?? '').replace(/-(svc|service|headless|hl|deploy|deployment|app)$/, '');
 
+const isNamedAfter = (service: Service, workload: Workload): boolean => stem(service) === stem(workload);
+
 /** A user would take the Service for this workload's: by its name, or else by the Service's own labels. */
 export function isMeantFor(service: Service, workload: Workload): boolean {
   const labels = Object.entries(service.metadata.labels ?? {});
   const ofWorkload = Object.entries(workload.spec?.selector?.matchLabels ?? {});
   return (
-    stem(service) === stem(workload) ||
+    isNamedAfter(service, workload) ||
     (ofWorkload.length > 0 &&
       ofWorkload.every(([key, value]) => labels.some((one) => one[0] === key && one[1] === value)))
   );
@@ -239,10 +241,12 @@ export function checkSelected(service: Service, ofPorts: readonly Finding[], { f
 }
 
 /** A Service without a selector beside a workload of its name has most likely lost it. */
-export function checkWithoutSelector(service: Service, { facts }: Walk): Finding {
-  const [meant] = workloadsIn(service.metadata.namespace, facts, { quiet: true }).filter((one) =>
-    isMeantFor(service, one),
-  );
+export function checkWithoutSelector(service: Service, { facts }: Walk): Finding | undefined {
+  const workloads = workloadsIn(service.metadata.namespace, facts, { quiet: true });
+  // Patroni has a Service without ports or addresses, only so that the Endpoints with its settings are not deleted.
+  if (!service.spec.ports?.length && !workloads.some((one) => isNamedAfter(service, one))) return undefined;
+
+  const meant = workloads.find((one) => isMeantFor(service, one));
   const found = {
     id: 'NoEndpoints',
     summary: 'it has no selector, and no EndpointSlice gives it a ready address',
