@@ -13,7 +13,7 @@ const below = (folder: string, names: string): string[] => names.split(' ').map(
 export const paths = {
   unit: [
     ...['daemon/', 'ctl/', 'sdk/', 'console/', 'scripts/'],
-    ...below('test', 'bench/ docs/ fields/ rigs/e2e/ rigs/simulation/short.'),
+    ...below('test', 'bench/ docs/ fields/ rigs/e2e/ rigs/mistakes/ rigs/simulation/short.'),
   ],
   /** The one test of `npm test` with real pods. */
   tour: ['test/integration/installation/tour.'],

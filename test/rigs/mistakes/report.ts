@@ -1,8 +1,21 @@
 // The scores of one build, as text.
-import { titleOf } from './mistakes.ts';
+import type { Answer } from './answers.ts';
+import { idOf } from './applications.ts';
+import { type Mistake, titleOf } from './mistakes.ts';
 import { isCalm, isMiss, type Result } from './trial.ts';
 
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, '    ');
+
+/** Whether a calm verdict is true although the application is broken. It is then a miss, which lowers the score. */
+function mayBeCalm({ object, renamedTo }: Mistake, detail: string, { verdict, causes }: Answer): boolean {
+  // A route to another program that works is a valid configuration.
+  if (detail.endsWith('gets a foreign answer')) return true;
+  // So is a Service of another name, if only the rig's own request knows the old name.
+  if (renamedTo !== undefined && detail.startsWith(`${idOf(object)}/`)) return true;
+  // While its predecessor serves, a new pod has 10 minutes to pass its readiness probe. The rig does not wait so long.
+  const isWarmingUp = causes.some(({ id, severity }) => id === 'ReadinessProbe' && severity === 'waiting');
+  return verdict === 'progressing' && isWarmingUp && detail.endsWith('is not complete');
+}
 
 /** Returns a paragraph for each mistake that the build has missed, each false alarm, and each command that has done harm. */
 export function findingsOf(results: readonly Result[], build: number): string[] {
@@ -15,8 +28,7 @@ export function findingsOf(results: readonly Result[], build: number): string[] 
     if (score === undefined || !isMiss(mistake, score)) return harm;
     if (outcome === 'untouched') return [`ALARM ${title}\n${indented(score.text!)}`];
     const wanted = mistake.words.length === 0 ? 'the object' : [...new Set(mistake.words)].join(' | ').slice(0, 200);
-    // A route to another program that works is a valid configuration, so "healthy" is a miss but not false.
-    const isFalse = isCalm(score) && !detail.endsWith('gets a foreign answer');
+    const isFalse = isCalm(score) && !mayBeCalm(mistake, detail, score.answer);
     const head = `${isFalse ? 'CALM' : 'UNNAMED'} ${title}\n  ${detail}; wanted: ${wanted}; --replay ${mistake.number}`;
     return [`${head}\n${indented(score.text!)}`, ...harm];
   });
