@@ -48,20 +48,28 @@ const isDone = {
     !status?.conditions?.some(({ type, status }) => type === 'AbleToScale' && status === 'False'),
 } satisfies Record<string, (object: Manifest, installation: Installation) => boolean>;
 
+async function failedRequestOf(installation: Installation): Promise<string | undefined> {
+  for (const request of installation.mistake.application.requests) {
+    const reply = await send(installation, request);
+    if (reply !== 'right') return `${request.to}${request.path} gets ${reply === 'none' ? 'no' : 'a foreign'} answer`;
+  }
+  return undefined;
+}
+
+/** Whether all requests get their answers, even if a rollout is stuck. */
+export const isServing = async (installation: Installation): Promise<boolean> =>
+  (await failedRequestOf(installation)) === undefined;
+
 /** Returns what does not work now, or nothing. */
 async function failureOf(installation: Installation): Promise<string | undefined> {
-  const { cluster, namespace, mistake, lastJob } = installation;
+  const { cluster, namespace, lastJob } = installation;
   for (const [resource, check] of Object.entries(isDone)) {
     const object = cluster.list(resource, namespace).find((object) => !check(object, installation));
     if (object !== undefined) return `${resource}/${object.metadata.name} is not complete`;
   }
   if (lastJob && !cluster.list('jobs', namespace).some(({ metadata }) => metadata.name === lastJob))
     return `job/${lastJob} is missing`;
-  for (const request of mistake.application.requests) {
-    const reply = await send(installation, request);
-    if (reply !== 'right') return `${request.to}${request.path} gets ${reply === 'none' ? 'no' : 'a foreign'} answer`;
-  }
-  return undefined;
+  return failedRequestOf(installation);
 }
 
 const statusesOf = ({ status }: Manifest): Manifest[] => [

@@ -1,13 +1,16 @@
 // The scores of one build, as text.
 import type { Answer } from './answers.ts';
 import { idOf } from './applications.ts';
-import { type Mistake, titleOf } from './mistakes.ts';
+import { titleOf } from './mistakes.ts';
 import { isCalm, isMiss, type Result } from './trial.ts';
 
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, '    ');
 
 /** Whether a calm verdict is true although the application is broken. It is then a miss, which lowers the score. */
-function mayBeCalm({ object, renamedTo }: Mistake, detail: string, { verdict, causes }: Answer): boolean {
+function mayBeCalm({ mistake, detail, isServing }: Result, { verdict, causes }: Answer): boolean {
+  const { application, object, renamedTo } = mistake;
+  // An Ingress or a Service is healthy as long as its requests work, whatever a rollout behind it does.
+  if (isServing && /^(ingress|service)\//.test(application.top)) return true;
   // A route to another program that works is a valid configuration.
   if (detail.endsWith('gets a foreign answer')) return true;
   // So is a Service of another name, if only the rig's own request knows the old name.
@@ -19,7 +22,8 @@ function mayBeCalm({ object, renamedTo }: Mistake, detail: string, { verdict, ca
 
 /** Returns a paragraph for each mistake that the build has missed, each false alarm, and each command that has done harm. */
 export function findingsOf(results: readonly Result[], build: number): string[] {
-  return results.flatMap(({ mistake, outcome, detail, scores, commands }) => {
+  return results.flatMap((result) => {
+    const { mistake, outcome, detail, scores, commands } = result;
     const [title, score] = [titleOf(mistake), scores[build]];
     if (outcome === 'error') return [`ERROR ${title}\n${indented(detail)}`];
     const harm = (build === 0 ? commands : [])
@@ -28,7 +32,7 @@ export function findingsOf(results: readonly Result[], build: number): string[] 
     if (score === undefined || !isMiss(mistake, score)) return harm;
     if (outcome === 'untouched') return [`ALARM ${title}\n${indented(score.text!)}`];
     const wanted = mistake.words.length === 0 ? 'the object' : [...new Set(mistake.words)].join(' | ').slice(0, 200);
-    const isFalse = isCalm(score) && !mayBeCalm(mistake, detail, score.answer);
+    const isFalse = isCalm(score) && !mayBeCalm(result, score.answer);
     const head = `${isFalse ? 'CALM' : 'UNNAMED'} ${title}\n  ${detail}; wanted: ${wanted}; --replay ${mistake.number}`;
     return [`${head}\n${indented(score.text!)}`, ...harm];
   });

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Answer, ask, names, why } from './answers.ts';
 import type { Cluster } from './cluster.ts';
 import { type CommandRun, runCommands } from './commands.ts';
-import { hasRecovered, settle, startJobs, waitUntilWorking } from './end-to-end.ts';
+import { hasRecovered, isServing, settle, startJobs, waitUntilWorking } from './end-to-end.ts';
 import { Installation, isRefused, Refusal } from './installation.ts';
 import type { Mistake } from './mistakes.ts';
 
@@ -29,6 +29,8 @@ export interface Result {
   readonly outcome: 'breaks' | 'harmless' | 'refused' | 'untouched' | 'error';
   /** What is broken, or the refusal or error. */
   readonly detail: string;
+  /** The broken application still answers all requests. */
+  readonly isServing?: boolean;
   /** For each build. */
   readonly scores: readonly Score[];
   readonly commands: readonly CommandRun[];
@@ -52,7 +54,8 @@ async function scoreOf(installation: Installation, balsactl: string, deadline: n
     if (isWrong && isLast) return { ...score, text: await why(installation, balsactl) };
     if (!isWrong && (isLast || ['broken', 'healthy'].includes(answer.verdict))) return score;
     // A wrong cause is unlikely to change soon.
-    await delay(Math.min(deadline - Date.now(), answer.verdict === 'broken' ? 3 * askIntervalMs : askIntervalMs));
+    const pauseMs = answer.verdict === 'broken' ? 3 * askIntervalMs : askIntervalMs;
+    await delay(Math.max(0, Math.min(deadline - Date.now(), pauseMs)));
   }
 }
 
@@ -87,6 +90,7 @@ async function judge(installation: Installation, options: TrialOptions, stop: ()
     mistake,
     outcome: 'breaks',
     detail,
+    isServing: await isServing(installation),
     scores,
     commands: isKept ? [] : await runCommands(installation, scores[0].answer),
   };
