@@ -11,3 +11,8 @@ t.test('an owner that gains objects in every interval is a leak', async (t) => {
   t.same(findLeaks(historyOf('kubelet.#seen', [20, 40, 80])), [], 'too few intervals');
   t.same(findLeaks(historyOf('view.log.#batches', [20, 40, 80, 160])), [], 'a bounded cache');
 });
+
+t.test('more watches are a leak, but more versions of the same watches are not', async (t) => {
+  t.equal(findLeaks(historyOf('_onTimeout.query', [20, 40, 80, 160])).length, 1);
+  t.same(findLeaks(historyOf('_onTimeout.query.resourceVersion', [20, 40, 80, 160])), []);
+});

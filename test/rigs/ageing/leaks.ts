@@ -23,6 +23,12 @@ const boundedCaches = [
  */
 const emptyTimerLists = /timerListMap$/;
 
+/**
+ * A server's first watches share a few version strings. Each gets its own when it is renewed, so their number grows
+ * until it is that of the watches. A watch that is never closed counts under `query`.
+ */
+const versionsOfWatches = /\bquery\.resourceVersion$/;
+
 export interface CensusAfterRound {
   readonly round: number;
   readonly census: HeapCensus;
@@ -37,7 +43,9 @@ export function findLeaks(history: readonly CensusAfterRound[]): string[] {
   const alwaysGains = (counts: number[]): boolean =>
     counts.slice(1).every((count, i) => count - counts[i] >= leastGainPerRound * (last[i + 1].round - last[i].round));
   // V8's own roots have no name.
-  const owners = [...last.at(-1).census.keys()].filter((owner) => owner !== '' && !emptyTimerLists.test(owner));
+  const owners = [...last.at(-1).census.keys()].filter(
+    (owner) => owner !== '' && !emptyTimerLists.test(owner) && !versionsOfWatches.test(owner),
+  );
   return owners
     .filter((owner) => alwaysGains(countsOf(owner)) && !boundedCaches.some((cache) => cache.test(owner)))
     .map((owner) => `${owner}: ${countsOf(owner).join(' -> ')}`);
