@@ -53,6 +53,9 @@ const serverCount = layouts[layout].servers;
 const hostCount = serverCount + layouts[layout].agents;
 const out = join(options.out, `${figures ? 'figures' : layout}-${seed}`);
 
+// Built before the archive's Node.js is on the PATH: that one has no headers to compile addons with.
+const earlier = beginsWithUpgrade ? archiveOf(previousRelease) : undefined;
+
 // The program starts again without a network, and then finds all of this in the cache or in its environment.
 if (process.env['BALSA_YEAR_ARCHIVE'] === undefined) {
   rmSync(out, { recursive: true, force: true });
@@ -66,7 +69,6 @@ if (process.env['BALSA_YEAR_ARCHIVE'] === undefined) {
   if (!options.alone) kubernetesPrograms();
   for (const { image } of [...applications, coredns]) await layoutOf(image);
 }
-const earlier = beginsWithUpgrade ? archiveOf(previousRelease) : undefined;
 enterNamespaces(import.meta.url, '--net', ...ownProcesses);
 
 /** Keeps the changes of the NAS and of systemd-nspawn from this machine. */
