@@ -32,6 +32,7 @@ import { type OutputFlags, outputOption, serialize, tell } from '../output/outpu
 import { showProgress } from '../output/progress.ts';
 import type { RepositoryFlags } from '../recovery/given-repository.ts';
 import type { RecoveryFlags } from '../recovery/restore-from-repository.ts';
+import { preferOption } from './volume-backups.ts';
 
 interface SaveFlags extends OutputFlags, BucketFlags {
   readonly withoutKeys?: boolean;
@@ -135,7 +136,18 @@ const addRepositoryOptions = (command: Command): Command =>
     );
 
 async function restore(name: string | undefined, flags: RestoreFlags): Promise<void> {
-  const { member, clusterToken, replace = false, output, backupConfig: _, volumes, dryRun, trial, ...own } = flags;
+  const {
+    member,
+    clusterToken,
+    replace = false,
+    output,
+    backupConfig: _,
+    volumes,
+    prefer,
+    dryRun,
+    trial,
+    ...own
+  } = flags;
   const usesRepository = namesRepository(flags) || (name === undefined && flags.s3 !== true);
   // This form starts the service, so it must agree with it.
   const ofService = usesRepository && own.dataDir === undefined ? readOptions(serviceOptionsFile) : {};
@@ -145,8 +157,8 @@ async function restore(name: string | undefined, flags: RestoreFlags): Promise<v
     throw new UsageError('--member: restore one server from the repository, and let the others join it');
   if (usesRepository) return (await recovery()).restoreFromRepository(config, name, flags);
   if (name === undefined) throw new UsageError('name the snapshot: balsactl snapshot list --s3 shows them');
-  if (volumes !== undefined || dryRun || trial)
-    throw new UsageError('--trial, --volumes and --dry-run need --backup-config or --repository');
+  if (volumes !== undefined || prefer !== undefined || dryRun || trial)
+    throw new UsageError('--trial, --volumes, --prefer and --dry-run need --backup-config or --repository');
   const named = member.map((text) => {
     const [name = '', address = ''] = text.split('=');
     if (name === '' || address === '') throw new UsageError(`--member ${text}: as in --member node-1=10.0.0.1`);
@@ -255,6 +267,7 @@ export function addSnapshot(program: Command): void {
         'from a repository: whose volumes are restored on this machine (default: servers)',
       ).choices(['servers', 'all', 'none']),
     )
+    .addOption(preferOption('from a repository'))
     .option('--dry-run', 'from a repository: only show the snapshot and the backups')
     .option(
       '--trial',

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { preferences } from '../../daemon/restic/backup-groups.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { claimUserLosses } from '../losses/pods.ts';
@@ -10,6 +11,12 @@ import { withVolumes } from '../volumes/follow.ts';
 import { type RestoreFlags, restore } from '../volumes/restore.ts';
 import { type RestoreNodeFlags, restoreNode } from '../volumes/restore-node.ts';
 import { NamespaceOption } from './namespace-flag.ts';
+
+export const preferOption = (scope: string): Option =>
+  new Option(
+    '--prefer <backup>',
+    `${scope}: which backup a volume gets if its latest is Live, and an earlier one is consistent`,
+  ).choices(preferences);
 
 /** `balsactl volume backup`, `backups` and `restore`. */
 export function addVolumeBackups(program: Command, volume: Command): void {
@@ -42,11 +49,12 @@ export function addVolumeBackups(program: Command, volume: Command): void {
     .option('--backup <id>', "which backup (default: the claim's latest)")
     .option('--into <name>', 'create this claim, and leave the other as it is')
     .addOption(
-      new Option('--group', 'also restore the claims that were backed up with it: all of them, or none').conflicts([
-        'into',
-        'fromNode',
-      ]),
+      new Option(
+        '--group',
+        'restore the claims that were backed up with it too, as by default, and create it if it is deleted',
+      ).conflicts(['into', 'fromNode']),
     )
+    .option('--no-group', 'restore only this claim of its group, which can damage a database')
     .option(
       '--force',
       'also stop pods that no controller would create again; a new claim may take the disk space that is kept for pods',
@@ -58,6 +66,7 @@ export function addVolumeBackups(program: Command, volume: Command): void {
       ]),
     )
     .option('--to <node>', 'with --from-node: the node that gets them')
+    .addOption(preferOption('with --from-node'))
     .option('-y, --yes', 'do not ask')
     .addOption(new NamespaceOption())
     .addOption(outputOption())
@@ -69,6 +78,8 @@ export function addVolumeBackups(program: Command, volume: Command): void {
         );
       if (claim === undefined || fromNode !== undefined || to !== undefined)
         throw new UsageError('either name a claim, or give --from-node <node> --to <node>');
+      if (flags.prefer !== undefined)
+        throw new UsageError('--prefer needs --from-node: for one claim, give --backup <id>');
       // An unset variable in a script must not turn into a restore in place, or of another backup.
       if (flags.into === '' || flags.backup === '') throw new Error('--into and --backup cannot be empty');
       if (flags.into === undefined)

@@ -120,7 +120,7 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
   'volume restore': [
     ['Restore the latest backup into a new claim', 'balsactl volume restore db --into db-copy'],
     ["Replace the claim's files with its latest backup, after a question", 'balsactl volume restore db'],
-    ['Restore it together with the other claims of its pod', 'balsactl volume restore db --group'],
+    ['Restore it without the other claims of its pod', 'balsactl volume restore db --no-group'],
   ],
   'volume move': [["Move a claim's files to another node", 'balsactl volume move db --to node-2']],
   'volume convert': [

@@ -44,10 +44,16 @@ t.test('an older snapshot gets the volumes of its time, and names the later ones
   ]);
 });
 
-t.test('a live copy is taken with a warning that names the last consistent backup', async (t) => {
+t.test('the user chooses between a live copy and the last consistent backup', async (t) => {
   const all = repository('s c 1', 'a2 c 1 a', 'a1 c 1 a');
   all[1].consistency = 'Live';
-  t.match(backupsFor(all, all[0]), [{ id: 'a2', doubt: /database may be damaged.*backup a1/ }]);
+  t.match(backupsFor(all, all[0]), [{ needsChoice: true, doubt: /database may be damaged.*backup a1/ }]);
+  t.match(backupsFor(all, all[0], { prefer: 'latest' }), [{ id: 'a2', needsChoice: false }]);
+  t.match(backupsFor(all, all[0], { prefer: 'consistent' }), [{ id: 'a1', needsChoice: false }]);
+  t.match(backupsFor(all.slice(0, 2), all[0]), [{ id: 'a2', needsChoice: false }], 'there is no other');
+
+  all[1].acceptsLive = 'true';
+  t.match(backupsFor(all, all[0], { prefer: 'consistent' }), [{ id: 'a2' }], 'the claim has asked for it');
 });
 
 /** Makes a group of the backups whose IDs end in the same digit. */
@@ -57,6 +63,10 @@ const inPairs = (all) =>
 t.test("a pod's claims get backups of one moment", async (t) => {
   const oneFailed = inPairs(repository('s c 1', 'a2 c 1 a', 'b1 c 1 b', 'a1 c 1 a'));
   t.match(backupsFor(oneFailed, oneFailed[0]), [{ id: 'a1', doubt: /backup a2 .* is skipped/ }, { id: 'b1' }]);
+
+  const oneLive = inPairs(repository('s c 1', 'a2 c 1 a', 'b2 c 1 b', 'b1 c 1 b', 'a1 c 1 a'));
+  oneLive[1].consistency = 'Live';
+  t.match(backupsFor(oneLive, oneLive[0], { prefer: 'consistent' }), [{ id: 'a1' }, { id: 'b1' }]);
 
   const snapshotBetween = inPairs(repository('s2 c 1', 'b2 c 1 b', 's1 c 1', 'a2 c 1 a', 'b1 c 1 b', 'a1 c 1 a'));
   t.match(backupsFor(snapshotBetween, snapshotBetween[2]), [{ id: 'b1' }, { id: 'a1' }]);

@@ -1,5 +1,6 @@
 // Chooses among a repository's backups, which are listed newest first.
 
+import { consistentAlternativeTo, type Preference } from '../../daemon/restic/backup-groups.ts';
 import {
   backupsWithAncestors,
   completeBackups,
@@ -62,6 +63,8 @@ export interface ChosenBackup extends Backup {
   readonly isAfterSnapshot: boolean;
   /** The volume has no later backup in this line of descent. */
   readonly isLatest: boolean;
+  /** It is `Live`, an earlier backup is consistent, and the user has preferred neither. */
+  readonly needsChoice: boolean;
   /** Names another plausible backup, and says why this one was taken. */
   readonly doubt?: string | undefined;
 }
@@ -82,6 +85,7 @@ export function doubtsAbout(backups: readonly Backup[], snapshot: Backup): strin
 
 export interface ChoiceOptions {
   readonly now?: number;
+  readonly prefer?: Preference | undefined;
   /** The operations of the volumes' last backups, as the snapshot records them. They tell its line of descent. */
   readonly lastOperations?: ReadonlySet<string>;
 }
@@ -92,7 +96,7 @@ export interface ChoiceOptions {
  * backup is skipped if that of another claim in its group has failed.
  */
 export function backupsFor(backups: readonly Backup[], snapshot: Backup, options: ChoiceOptions = {}): ChosenBackup[] {
-  const { now = Date.now(), lastOperations = new Set() } = options;
+  const { now = Date.now(), lastOperations = new Set(), prefer } = options;
   const ofCluster = backups.filter(({ cluster }) => cluster === snapshot.cluster);
   const byVolume = Map.groupBy(ofCluster, ({ volume }) => volume);
   const descent = backupsWithAncestors(ofCluster, snapshot.incarnation);
@@ -106,9 +110,12 @@ export function backupsFor(backups: readonly Backup[], snapshot: Backup, options
   );
   const isInTime = (backup: Backup): boolean => !isOlderState || !later.has(backup);
   const complete = completeBackups(lines.flat().filter(isInTime));
-  const choices = lines.map(
+  const latest = lines.map(
     (series) => series.find((one) => complete.has(one)) ?? series.find(isInTime) ?? series.at(-1)!,
   );
+  const inLines = lines.flat();
+  const alternatives = latest.map((backup) => consistentAlternativeTo(inLines, backup));
+  const choices = prefer === 'consistent' ? latest.map((backup, index) => alternatives[index] ?? backup) : latest;
 
   return lines.map((series, index) => {
     const chosen = choices[index]!;
@@ -122,7 +129,7 @@ export function backupsFor(backups: readonly Backup[], snapshot: Backup, options
       ...endsOfOtherLines(byVolume.get(chosen.volume)!, chosen, inDescent).map(
         (end) => `${describe(end)} may have later writes: it is ${otherLineReason}`,
       ),
-      chosen !== newest &&
+      latest[index] !== newest &&
         `${describe(newest)} is skipped, because another claim of its pods has no backup of that moment`,
       ...apart.map((other) => `${other.claim} gets files of another moment, and its ${describe(other)} is of the same`),
       newest !== series[0] &&
@@ -130,12 +137,14 @@ export function backupsFor(backups: readonly Backup[], snapshot: Backup, options
         `it gets the files of the snapshot's time, and ${describe(series[0]!)} has later ones`,
       isOlderState && later.has(chosen) && 'all its backups are newer than the snapshot, so it gets the first',
       !consistent.has(chosen) &&
+        !chosen.acceptsLive &&
         `a database may be damaged in its backup${steady ? `, and the last consistent one is ${describe(steady)}` : ''}`,
       ahead && `backup ${shortId(ahead)} is skipped, because it is dated in the future`,
     ];
     return {
       ...chosen,
       isAfterSnapshot: later.has(chosen),
+      needsChoice: prefer === undefined && alternatives[index] !== undefined,
       isLatest: chosen === series[0],
       doubt: doubts.filter(Boolean).join('; ') || undefined,
     };

@@ -12,6 +12,7 @@ import type { Repository } from '../../daemon/config/backup-config.ts';
 import type { Config } from '../../daemon/config/options.ts';
 import { lastBackupOperationOf, lastBackupOperationsOf } from '../../daemon/local-path/rules/last-backup.ts';
 import { belongsToService, startService, stopService } from '../../daemon/node/service.ts';
+import type { Preference } from '../../daemon/restic/backup-groups.ts';
 import { type Backup, readListing, shortId } from '../../daemon/restic/backups.ts';
 import { whyFilesAreMissing } from '../../daemon/restic/missing-files.ts';
 import { bytesToRestore } from '../../daemon/restic/restore.ts';
@@ -21,6 +22,7 @@ import { connect } from '../client/connection.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize, tell } from '../output/output.ts';
 import { warn } from '../volumes/backups.ts';
+import { choiceNeeded } from '../volumes/restore-advice.ts';
 import { followRestores } from '../volumes/restore-node.ts';
 import { ageOf, backupsFor, chooseSnapshot, doubtsAbout, formatSnapshots } from './choose-backups.ts';
 import { requireFreeSpace } from './free-space.ts';
@@ -29,6 +31,7 @@ import { type PlanOptions, planVolumes, type VolumePlan } from './volume-plan.ts
 
 export interface RecoveryFlags extends OutputFlags, RepositoryFlags {
   readonly volumes?: PlanOptions['choice'];
+  readonly prefer?: Preference;
   readonly replace?: boolean;
   readonly dryRun?: boolean;
   readonly trial?: boolean;
@@ -53,7 +56,7 @@ function formatPlan(snapshot: Backup, plans: readonly VolumePlan[], { nodeName }
       action === 'restore' && backup?.doubt ? `${namespace}/${claim}: ${backup.doubt}` : [],
     ),
     ...(plans.some(({ action, backup }) => action === 'restore' && backup?.doubt)
-      ? ['To take another backup afterwards: balsactl volume restore <claim> --backup <id> --group']
+      ? ['To take another backup afterwards: balsactl volume restore <claim> --backup <id>']
       : []),
     ...[...staying].map(
       (node) => `If ${node} is lost too: balsactl volume restore --from-node ${node} --to ${nodeName}`,
@@ -125,7 +128,7 @@ async function bringUp(config: Config, plans: readonly VolumePlan[]): Promise<bo
 /** `id` names a snapshot in the repository. Every check comes before the first change. */
 export async function restoreFromRepository(config: Config, id: string | undefined, flags: RecoveryFlags) {
   const { dataDir, nodeName, nodeIp } = config;
-  const { replace = false, dryRun = false, volumes: choice = 'servers' } = flags;
+  const { replace = false, dryRun = false, prefer, volumes: choice = 'servers' } = flags;
   const given = await givenRepository(flags, process.env);
   if (!dryRun) refuseExistingState(dataDir, replace);
   const { backups: all, warnings } = await readListing(given.repository);
@@ -140,7 +143,7 @@ export async function restoreFromRepository(config: Config, id: string | undefin
     const lastOperations = lastBackupOperationsOf(objects.volumes);
     warnOfUnlisted(objects.volumes, all);
     const plan = planWithFiles(given.repository, all, (usable) => {
-      const backups = objects.hasUnreadableVolumes ? [] : backupsFor(usable, snapshot, { lastOperations });
+      const backups = objects.hasUnreadableVolumes ? [] : backupsFor(usable, snapshot, { lastOperations, prefer });
       return planVolumes({ config, objects, servers: label?.servers ?? [], backups, choice });
     });
     let plans = await plan();
@@ -149,6 +152,8 @@ export async function restoreFromRepository(config: Config, id: string | undefin
       bytesToRestore(await repositoryOfBackup(given.repository, backup, {}), storedBackupOf(backup), {}),
     );
     if (dryRun) return { plans };
+    const undecided = plans.filter(({ action, backup }) => action === 'restore' && backup?.needsChoice);
+    if (undecided.length > 0) throw choiceNeeded(undecided.map(({ namespace, claim }) => `${namespace}/${claim}`));
     if (existsSync(dataDir) && (await belongsToService(config))) {
       await stopService();
       // The service may have finished an earlier command's restores meanwhile.

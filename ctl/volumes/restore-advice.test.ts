@@ -1,7 +1,7 @@
 import t from 'tap';
 import { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { lastBackupOf } from '../undo/backups.ts';
-import { groupWarningFor } from './restore-advice.ts';
+import { groupWarningFor, whyGroupIsSplit } from './restore-advice.ts';
 
 /** The backups that one operation on `groupSize` claims has left. */
 const saved = (operation: string, groupSize: number, ...claims: string[]): VolumeBackup[] =>
@@ -28,9 +28,9 @@ for (const [situation, [backups, id, warning]] of Object.entries(histories))
   t.test(`a lost or deleted claim gets ${id} if ${situation}`, async (t) => {
     const claim = { metadata: { name: 'db' }, spec: { volumeName: 'db' } };
     t.equal((await lastBackupOf({ list: async () => backups }, claim)).id, id);
-    t.match(groupWarningFor(backups, backups[0], []) ?? '', warning);
+    t.match(groupWarningFor(backups, backups[0]) ?? '', warning);
   });
 
 t.test("a missing volume whose pod's other claim is still there gets the command for both", async (t) => {
-  t.match(groupWarningFor(complete, complete[0], ['wal']), /without wal.*restore db -n shop --backup db-1 --group$/);
+  t.match(whyGroupIsSplit(complete, complete[0], ['wal']), /without wal.*restore db -n shop --backup db-1 --group$/);
 });

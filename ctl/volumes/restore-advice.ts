@@ -27,21 +27,16 @@ function commandFor(backup: VolumeBackup, into: string): string {
   return `balsactl volume restore ${claim} -n ${namespace} --backup ${shortIdOf(backup)}${into && ` --into ${into}`}`;
 }
 
-const adviceOn: Readonly<Record<string, (other: string, command: string) => string>> = {
-  'earlier claim': (other, command) =>
-    `The claim's own backups come first. An earlier claim of that name has ${other}. To take that: ${command}`,
-  consistent: (other, command) =>
-    `The latest backup comes first, but a database may be damaged in it. The last consistent one is ${other}. To take that: ${command}`,
-};
-
 const copyNameOf = (backup: VolumeBackup): string => `${backup.claim}-${shortIdOf(backup)}`;
 
 /** Names the other backups that the user may have meant. */
 export function sayAlternatives({ backup: chosen, others }: RestoreBackupResponse, isCopy = false): void {
   printDoubt(chosen);
-  for (const { backup, relation } of others) {
-    const advice = adviceOn[relation]?.(describe(backup!), commandFor(backup!, isCopy ? copyNameOf(backup!) : ''));
-    if (advice !== undefined) say(advice);
+  for (const { backup } of others.filter(({ relation }) => relation === 'earlier claim')) {
+    const command = commandFor(backup!, isCopy ? copyNameOf(backup!) : '');
+    say(
+      `The claim's own backups come first. An earlier claim of that name has ${describe(backup!)}. To take that: ${command}`,
+    );
   }
 }
 
@@ -59,24 +54,30 @@ export function warnOfUnrestoredClaims({ unrestoredClaims }: RestoreBackupRespon
   );
 }
 
-/**
- * For `--from-node`, says why a volume does not get its `newest` backup, or why its files will not match those of its
- * pods' other claims. `keptVolumes` are the node's volumes that are not restored.
- */
-export function groupWarningFor(
-  backups: readonly VolumeBackup[],
-  newest: VolumeBackup,
-  keptVolumes: readonly string[],
-): string | undefined {
+/** For `--from-node`, says why a volume does not get its `newest` backup, or why its files will not match those of its pods' other claims. */
+export function groupWarningFor(backups: readonly VolumeBackup[], newest: VolumeBackup): string | undefined {
   const backup = lastOfCompleteGroup(backups, newest);
   if (!isGroupComplete(backups, backup))
     return 'another claim of its pods has no backup of the same moment, so a database may be damaged';
 
-  const group = backups.filter(({ operation }) => backup.groupSize > 1 && operation === backup.operation);
-  const kept = group.filter(({ volume }) => keptVolumes.includes(volume)).map(({ claim }) => claim);
-  if (kept.length > 0)
-    return `restoring it without ${kept.join(', ')} can damage a database. To restore them together: ${groupRestoreCommand(backup)}`;
-
   if (backup === newest) return undefined;
   return `the later ${describe(newest)} is skipped, because another claim of its pods has no backup of that moment`;
 }
+
+/** For `--from-node`, says why a volume is not restored without those of `keptVolumes`, which keep their present files. */
+export function whyGroupIsSplit(
+  backups: readonly VolumeBackup[],
+  backup: VolumeBackup,
+  keptVolumes: readonly string[],
+): string | undefined {
+  const group = backups.filter(({ operation }) => backup.groupSize > 1 && operation === backup.operation);
+  const kept = group.filter(({ volume }) => keptVolumes.includes(volume)).map(({ claim }) => claim);
+  if (kept.length === 0) return undefined;
+  return `restoring it without ${kept.join(', ')} can damage a database. To restore them together: ${groupRestoreCommand(backup)}`;
+}
+
+/** For the commands that restore many volumes, and so cannot be given a backup's ID. */
+export const choiceNeeded = (claims: readonly string[]): Error =>
+  new Error(
+    `nothing was changed, because a database may be damaged in the latest backup of ${claims.join(', ')}. For the last consistent backups, add --prefer consistent. For the latest, add --prefer latest`,
+  );

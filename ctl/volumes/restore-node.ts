@@ -16,7 +16,7 @@ import {
   localPathOf,
   localPathRootOf,
 } from '../../daemon/local-path/rules/volume.ts';
-import { lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
+import { consistentAlternativeTo, lastOfCompleteGroup, type Preference } from '../../daemon/restic/backup-groups.ts';
 import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { VolumeOperation, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
@@ -28,7 +28,7 @@ import type { BackupClients } from './backup.ts';
 import { ageOf, backupsOf, newestOwn, printDoubt, shortIdOf } from './backups.ts';
 import { follow } from './follow.ts';
 import { readPeers } from './peers.ts';
-import { groupWarningFor, say } from './restore-advice.ts';
+import { choiceNeeded, describe, groupWarningFor, say, whyGroupIsSplit } from './restore-advice.ts';
 import { writeOperation } from './second-copies.ts';
 import { otherCopyWarning, whyBackupIsNotUsed } from './surviving-copies.ts';
 import { listVolumes } from './volume-rows.ts';
@@ -36,6 +36,7 @@ import { listVolumes } from './volume-rows.ts';
 export interface RestoreNodeFlags extends OutputFlags {
   readonly fromNode: string;
   readonly to: string;
+  readonly prefer?: Preference;
   readonly yes?: boolean;
 }
 
@@ -45,9 +46,11 @@ interface LostVolume {
   readonly claim: string;
   readonly target: LocalPath;
   readonly backup: VolumeBackup | undefined;
+  /** The last consistent backup, if the user has yet to choose between that and `backup`. */
+  readonly alternative?: VolumeBackup | undefined;
   /** Says that the backup is not the latest, or does not match the other claims of its pods. */
   readonly warning: string | undefined;
-  /** Why a replicated volume is left as it is. */
+  /** Why the volume is left as it is. */
   readonly obstacle: string | undefined;
 }
 
@@ -89,7 +92,8 @@ function isIdle(volume: PersistentVolume): boolean {
   return operation === undefined || operation.type === 'Backup' || operation.step === 'Undo';
 }
 
-async function lostVolumes(control: ControlClient, { backups }: BackupClients, from: string, node: Node) {
+async function lostVolumes(control: ControlClient, { backups }: BackupClients, flags: RestoreNodeFlags, node: Node) {
+  const { fromNode: from, prefer } = flags;
   const { name: to = '' } = node.metadata;
   const onNode = (await listVolumes(control)).filter(
     (volume) => localPathOf(volume)?.node === from && volume.status?.phase === 'Bound',
@@ -107,18 +111,28 @@ async function lostVolumes(control: ControlClient, { backups }: BackupClients, f
     const own = all.filter((backup) => backup.volume === volume.metadata.name && backup.origin === '');
     const newest = newestOwn(own, from);
     printDoubt(newest);
-    const backup = newest && lastOfCompleteGroup(all, newest);
-    const warning = newest && groupWarningFor(all, newest, kept);
+    const latest = newest && lastOfCompleteGroup(all, newest);
+    const consistent = latest && consistentAlternativeTo(all, latest);
+    const backup = prefer === 'consistent' ? (consistent ?? latest) : latest;
+    const warning = newest && backup === latest ? groupWarningFor(all, newest) : undefined;
     return {
       volume,
       namespace,
       claim,
       backup,
+      alternative: prefer === undefined ? consistent : undefined,
       warning,
-      obstacle: whyBackupIsNotUsed(volume, from, node, nodes),
+      obstacle: whyBackupIsNotUsed(volume, from, node, nodes) ?? (backup && whyGroupIsSplit(all, backup, kept)),
       target: placeOn(to, localPathRootOf(node) ?? '', volume, classes),
     };
   });
+}
+
+function requireNoChoice(lost: readonly LostVolume[]): void {
+  const undecided = lost.filter(({ alternative }) => alternative !== undefined);
+  for (const { namespace, claim, alternative } of undecided)
+    say(`${namespace}/${claim}: the last consistent backup is ${describe(alternative!)}`);
+  if (undecided.length > 0) throw choiceNeeded(undecided.map(({ namespace, claim }) => `${namespace}/${claim}`));
 }
 
 function requireFreeSpace(node: Node, lost: readonly LostVolume[]): void {
@@ -163,7 +177,7 @@ const formatLost = (lost: readonly LostVolume[]): string =>
 export async function restoreNode(control: ControlClient, clients: BackupClients, flags: RestoreNodeFlags) {
   const { fromNode, to } = flags;
   const node = await checkNodes(control, flags);
-  const lost = await lostVolumes(control, clients, fromNode, node);
+  const lost = await lostVolumes(control, clients, flags, node);
   (flags.output ? process.stderr : process.stdout).write(formatLost(lost));
   for (const { namespace, claim, warning } of lost) if (warning) say(`warning: ${namespace}/${claim}: ${warning}`);
   for (const { namespace, claim, volume, obstacle } of lost) {
@@ -174,6 +188,7 @@ export async function restoreNode(control: ControlClient, clients: BackupClients
   if (restorable.length === 0 && lost.some(({ obstacle }) => obstacle !== undefined))
     throw new Error(`no volume of node ${fromNode} is left to restore: nothing was changed`);
   if (restorable.length === 0) throw new Error(`no volume of node ${fromNode} has a backup: nothing was changed`);
+  requireNoChoice(restorable);
   requireFreeSpace(node, restorable);
   const peersOf = await readPeers(control);
   for (const { namespace, claim } of restorable) {

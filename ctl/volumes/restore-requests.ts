@@ -28,7 +28,7 @@ export async function reviewGroup(client: BackupsClient, request: GroupRequest):
     // compat(0.4.0): That release does not know `groupOf`.
     if (!hasCode(error, status.INVALID_ARGUMENT) || !messageOf(error).includes('name a claim')) throw error;
     throw new Error(
-      'the server is too old to restore claims together: upgrade it, or scale the workload to 0 and restore each claim',
+      'the server is too old to restore claims together: upgrade it, or scale the workload to 0 and restore each claim with --no-group',
     );
   });
   for (const member of review.members.filter(isDeleted)) await recreateClaim(client, member, true);

@@ -1,5 +1,5 @@
 import { groupRestoreCommand } from '../../daemon/restic/backup-groups.ts';
-import type { BackupsClient, RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { messageOf } from '../client/errors.ts';
 import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
@@ -15,12 +15,13 @@ import {
 } from './restore-advice.ts';
 import { restoreGroup } from './restore-group.ts';
 import { followRestore } from './restore-outcome.ts';
-import { callRestore, reviewGroup } from './restore-requests.ts';
+import { callRestore, isDeleted, reviewGroup } from './restore-requests.ts';
 
 export interface RestoreFlags extends OutputFlags {
   readonly namespace?: string;
   readonly backup?: string;
   readonly into?: string;
+  /** False restores one claim of a group alone. True also takes a claim that is deleted. */
   readonly group?: boolean;
   readonly force?: boolean;
   readonly yes?: boolean;
@@ -29,18 +30,23 @@ export interface RestoreFlags extends OutputFlags {
 const isOfGroup = (review: RestoreBackupResponse): boolean =>
   review.backup!.groupSize > 1 || partnersIn(review).length > 0;
 
-/** Warns that a claim is about to be restored without its group. Returns the group's review, if it can be restored. */
-async function warnOfGroup(client: BackupsClient, review: RestoreBackupResponse, force: boolean) {
+/** Restores the whole group of the reviewed backup, because the claims of a database must be of one moment. */
+async function restoreWithPartners(clients: BackupClients, review: RestoreBackupResponse, flags: RestoreFlags) {
   const { namespace, claim, id } = review.backup!;
-  const partners = partnersIn(review);
-  const names = partners.map((partner) => partner.claim).join(', ') || 'other claims';
-  say(`warning: ${claim} was backed up together with ${names}. Restoring ${claim} alone can damage a database.`);
-  try {
-    return await reviewGroup(client, { namespace, groupOf: claim, backup: id, force });
-  } catch (error) {
-    say(`They cannot be restored together: ${messageOf(error)}`);
-    return undefined;
-  }
+  const refusal = (reason: string): Error =>
+    new Error(
+      `nothing was changed, because ${claim} was backed up together with other claims. ${reason}. To restore ${claim} alone, which can damage a database, add --no-group`,
+    );
+  const request = { namespace, groupOf: claim, backup: id, force: flags.force ?? false };
+  const group = await reviewGroup(clients.backups, request).catch((error: unknown) => {
+    throw refusal(`They cannot be restored together: ${messageOf(error)}`);
+  });
+  if (flags.into === undefined) return restoreGroup(clients, group, flags);
+
+  // `--into` never replaces files, and so never asks.
+  if (!group.members.every(isDeleted))
+    throw refusal(`To replace the files of those that exist: ${groupRestoreCommand(review.backup!)}`);
+  return restoreGroup(clients, group, { ...flags, yes: true });
 }
 
 /** `balsactl volume restore`. */
@@ -62,18 +68,8 @@ export async function restore(clients: BackupClients, claim: string, flags: Rest
   sayAlternatives(review, isCopy);
 
   if (isCopy) sayHowToCopyPartners(review);
-  else if (!isOwnClaim || !isOfGroup(review)) warnOfUnrestoredClaims(review);
-  else {
-    const group = await warnOfGroup(backups, review, force);
-    if (group !== undefined && asks && process.stdin.isTTY && !flags.output) {
-      say(`To restore only ${claim} all the same, answer no, and add --yes.`);
-      return restoreGroup(clients, group, flags);
-    }
-    if (group !== undefined) {
-      const command = groupRestoreCommand(partnersIn(review)[0] ?? chosen);
-      say(`To restore them together: ${command}${force ? ' --force' : ''}`);
-    }
-  }
+  else if (isOwnClaim && isOfGroup(review) && flags.group !== false) return restoreWithPartners(clients, review, flags);
+  else warnOfUnrestoredClaims(review);
 
   if (asks) {
     const stop = review.pods.length === 0 ? '' : `, and stops ${describePods(review.pods)}`;

@@ -8,6 +8,8 @@ interface GroupedBackup {
   readonly group?: string | undefined;
   readonly groupSize?: number;
   readonly isOfOtherLine?: boolean;
+  readonly consistency?: string | undefined;
+  readonly acceptsLive?: string | boolean | undefined;
 }
 
 export const groupSizeOf = ({ group, groupSize }: GroupedBackup): number => groupSize || Number(group) || 1;
@@ -15,6 +17,12 @@ export const groupSizeOf = ({ group, groupSize }: GroupedBackup): number => grou
 function volumesSavedWith(backups: readonly GroupedBackup[], backup: GroupedBackup): Set<string | undefined> {
   return new Set(backups.filter(({ operation }) => operation === backup.operation).map(({ volume }) => volume));
 }
+
+/** The volume's backups in the same line of descent, beginning with `last`. */
+const seriesUpTo = <T extends GroupedBackup>(backups: readonly T[], last: T): T[] =>
+  backups
+    .slice(backups.indexOf(last))
+    .filter(({ volume, isOfOtherLine }) => volume === last.volume && isOfOtherLine === last.isOfOtherLine);
 
 export const isGroupComplete = (backups: readonly GroupedBackup[], backup: GroupedBackup): boolean =>
   groupSizeOf(backup) === 1 || volumesSavedWith(backups, backup).size >= groupSizeOf(backup);
@@ -27,15 +35,33 @@ export const isGroupComplete = (backups: readonly GroupedBackup[], backup: Group
 export function lastOfCompleteGroup<T extends GroupedBackup>(backups: readonly T[], wanted: T): T {
   if (isGroupComplete(backups, wanted)) return wanted;
 
-  const earlier = backups
-    .slice(backups.indexOf(wanted))
-    .filter(({ volume, isOfOtherLine }) => volume === wanted.volume && isOfOtherLine === wanted.isOfOtherLine);
+  const earlier = seriesUpTo(backups, wanted);
   const complete = earlier.find((backup) => groupSizeOf(backup) > 1 && isGroupComplete(backups, backup));
   if (complete === undefined) return wanted;
 
   const saved = volumesSavedWith(backups, wanted);
   const hasMissingVolume = [...volumesSavedWith(backups, complete)].some((volume) => !saved.has(volume));
   return hasMissingVolume ? complete : wanted;
+}
+
+/** Which backup a volume gets if its latest is `Live`, and an earlier one is consistent. */
+export const preferences = ['latest', 'consistent'] as const;
+export type Preference = (typeof preferences)[number];
+
+/**
+ * Returns the volume's last consistent backup, if `wanted` or another backup of its group is `Live` although nobody asked
+ * for that. The one lacks the latest writes, and a database may be damaged in the other, so only the user can choose.
+ * `backups` are newest first, and include `wanted`.
+ */
+export function consistentAlternativeTo<T extends GroupedBackup>(backups: readonly T[], wanted: T): T | undefined {
+  const groupOf = (backup: T): T[] =>
+    groupSizeOf(backup) === 1 ? [backup] : backups.filter(({ operation }) => operation === backup.operation);
+  const isLive = ({ consistency }: T): boolean => consistency === 'Live';
+  if (!groupOf(wanted).some((backup) => isLive(backup) && !backup.acceptsLive)) return undefined;
+
+  return seriesUpTo(backups, wanted).find(
+    (backup) => !groupOf(backup).some(isLive) && isGroupComplete(backups, backup),
+  );
 }
 
 /** The command that restores a backup together with the rest of its group. */

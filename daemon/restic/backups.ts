@@ -31,6 +31,8 @@ const tagNames = {
   node: 'node',
   /** `Instant`, `Hooks`, `Stopped` or `Live`. */
   consistency: 'consistency',
+  /** `true` if the claim has asked for `Live` backups. */
+  acceptsLive: 'accepts-live',
   /** `schedule` or `user`. */
   orderedBy: 'ordered-by',
   /** The ID of the volume's operation, or a random one for a snapshot. */

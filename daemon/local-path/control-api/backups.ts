@@ -138,6 +138,7 @@ export function backupReply(backup: VisibleBackup): VolumeBackup {
     isOfThisIncarnation: backup.isOfThisIncarnation,
     isOfOtherLine: backup.isOfOtherLine,
     doubt: backup.doubt,
+    acceptsLive: backup.acceptsLive !== undefined,
     groupSize: groupSizeOf(backup),
     scheduled: backup.orderedBy === 'schedule',
   });

@@ -2,7 +2,8 @@
 import type { OtherBackup } from '../../../proto/generated/balsa/control/v1/backups.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
-import { consistentBackups, takenWith } from '../../restic/backup-order.ts';
+import { consistentAlternativeTo } from '../../restic/backup-groups.ts';
+import { takenWith } from '../../restic/backup-order.ts';
 import { flagsToRestore, hasId, shortId } from '../../restic/backups.ts';
 import { type BackupServer, backupReply, requireFiles, type VisibleBackup, visibleListing } from './backups.ts';
 import { type ClaimName, isAllowed } from './claims.ts';
@@ -22,21 +23,18 @@ export function latestOf(all: readonly VisibleBackup[]): VisibleBackup | undefin
 }
 
 /**
- * Returns the backups to mention beside `chosen`: the last one of an earlier claim with the same name, the last
- * consistent one, and those of other claims that were backed up in one group with `chosen`. The first two are left out
- * if the user has named a backup (`isNamed`). `backups` are the namespace's, newest first.
+ * Returns the backups to mention beside `chosen`: the last one of an earlier claim with the same name, and those of
+ * other claims that were backed up in one group with `chosen`. The first is left out if the user has named a backup
+ * (`isNamed`). `backups` are the namespace's, newest first.
  */
 export function othersBeside(
   backups: readonly VisibleBackup[],
   chosen: VisibleBackup,
   isNamed: boolean,
 ): OtherBackup[] {
-  const consistent = consistentBackups(backups);
   const older = isNamed ? [] : backups.slice(backups.indexOf(chosen)).filter(({ claim }) => claim === chosen.claim);
-  const steady = older.find((backup) => backup.claimUid === chosen.claimUid && consistent.has(backup));
   const related = {
     'earlier claim': older.find(({ claimUid, origin }) => claimUid !== chosen.claimUid && origin !== 'other cluster'),
-    consistent: steady === chosen ? undefined : steady,
     'same moment': takenWith(backups, chosen),
   };
   return Object.entries(related).flatMap(([relation, found]) =>
@@ -51,6 +49,19 @@ export function whyNoBackup(backups: readonly VisibleBackup[], { namespace, clai
   const problem =
     id === '' ? `the claim ${namespace}/${claim} has no backup` : `the namespace ${namespace} has no backup ${id}`;
   return `${problem}: see balsactl volume backups -n ${namespace}. A backup is restored only in a namespace of its own name`;
+}
+
+/** Throws if the user must choose between the claim's `latest` backup and its last consistent one. */
+export function requireNoChoice(backups: readonly VisibleBackup[], latest: VisibleBackup): void {
+  const consistent = consistentAlternativeTo(backups, latest);
+  if (consistent === undefined) return;
+
+  const choice = (backup: VisibleBackup): string =>
+    `--backup ${shortId(backup)} (of ${backup.time.toISOString().slice(0, 16)}Z)`;
+  throw apiError(
+    'BadRequest',
+    `a database may be damaged in the latest backup of ${latest.namespace}/${latest.claim}, because its files were copied at different times. For the last consistent backup, add ${choice(consistent)}. For the latest, add ${choice(latest)}`,
+  );
 }
 
 /** Returns the namespace's backup with the ID `id`. If `id` is empty, returns the claim's latest backup. */
@@ -73,6 +84,7 @@ export async function chooseBackup(
     throw apiError('NotFound', [...warnings, whyNoBackup(backups, { namespace, claim }, id)].join('; '));
   if (id === '' && backup.isLastMissing && unreadable.length > 0)
     throw apiError('BadRequest', `${backup.doubt}. To take the last readable backup, add ${flagsToRestore(backup)}`);
+  if (id === '') requireNoChoice(backups, backup);
 
   await requireFiles(server, backup);
   return { backup, others: othersBeside(backups, backup, id !== '') };

@@ -33,7 +33,10 @@ export async function getOperation(client: ApiClient, caller: Identity, request:
   if (operation !== undefined) return replyFor(request, operation);
   const outcome = outcomesOf(volume).find(({ id }) => id === request.id);
   if (outcome === undefined) throw noOperation(request);
-  const { type, error, message } = outcome;
+  const { type, message } = outcome;
+  // A `Live` backup that nobody asked for is better than none, so it is kept. But it is not what the caller ordered.
+  const isUnwantedLive = type === 'Backup' && outcome.warning !== undefined;
+  const error = isUnwantedLive ? `it has made only ${message}` : outcome.error;
   return OperationReply.create({ ...request, type, error, message });
 }
 

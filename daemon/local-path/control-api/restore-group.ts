@@ -118,7 +118,7 @@ function whyIncomplete(backups: readonly VisibleBackup[], chosen: VisibleBackup,
   const listed = backups.find(({ id }) => id === chosen.id);
   const complete = listed && lastOfCompleteGroup(backups, listed);
   if (complete === undefined || complete === listed)
-    return `${problem}. No earlier backup has them all: scale the workload to 0, and restore each claim without --group`;
+    return `${problem}. No earlier backup has them all: scale the workload to 0, and restore each claim with --no-group`;
   return `${problem}. To restore the last complete group, of ${complete.time.toISOString()}: ${groupRestoreCommand(complete)}`;
 }
 

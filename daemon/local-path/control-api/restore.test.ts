@@ -6,7 +6,7 @@ import { freeSpaceAnnotation } from '../rules/free-space.ts';
 import { operationOf, volumeJobsAnnotation } from '../rules/operation.ts';
 import { changeVolume, withOperation } from '../rules/operation-writes.ts';
 import { localPathObject } from '../rules/volume.ts';
-import { latestOf, othersBeside, whyNoBackup } from './choose-backup.ts';
+import { latestOf, othersBeside, requireNoChoice, whyNoBackup } from './choose-backup.ts';
 import { cancelOperation } from './operations.ts';
 import { requestRestore } from './restore.ts';
 
@@ -100,7 +100,22 @@ t.test('a restore names the other backups that may be meant, or needed', async (
   ];
   const others = (chosen, isNamed) =>
     othersBeside(all, chosen, isNamed).map(({ backup, relation }) => `${backup.id}: ${relation}`);
-  t.same(others(all[0], false), ['deleted: earlier claim', 'table: consistent']);
+  t.same(others(all[0], false), ['deleted: earlier claim']);
   t.same(others(all[1], true), ['log: same moment']);
   t.same(others(all[3], false), []);
 });
+
+t.test(
+  'a Live backup is not the default while a consistent one exists, unless the claim has asked for it',
+  async (t) => {
+    const of = (id: string, consistency: string) => ({ ...backup, id, consistency, time: new Date(0) });
+    const [live, earlierLive, instant] = [of('new', 'Live'), of('middle', 'Live'), of('old', 'Instant')];
+    const chooseAmong = (...backups) => requireNoChoice(backups, backups[0]);
+    t.throws(
+      () => chooseAmong(live, earlierLive, instant),
+      /consistent backup, add --backup old .*latest, add --backup new/,
+    );
+    t.doesNotThrow(() => chooseAmong(live, earlierLive));
+    t.doesNotThrow(() => chooseAmong({ ...live, acceptsLive: 'true' }, instant));
+  },
+);

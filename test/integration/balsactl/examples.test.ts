@@ -54,7 +54,7 @@ const actual = new Map([
 const addedFlags: readonly (readonly [RegExp, ...string[]])[] = [
   [/^doctor/, `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`],
   [/^kubeconfig/, `--kubeconfig=${node.kubeconfig}`],
-  [/^volume restore db( --group)?$/, '--yes'],
+  [/^volume restore db( --no-group)?$/, '--yes'],
   [/^snapshot restore --backup-config/, `--data-dir=${inDirectory('from-repository')}`],
 ];
 

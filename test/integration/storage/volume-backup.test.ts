@@ -142,18 +142,23 @@ await t.test('a restore goes into a new claim, or replaces the files', async (t)
 });
 
 await t.test(
-  'a copy that does not fit is a live one, with a warning, unless the claim has its pods stopped',
+  'a copy that does not fit is a live one, which fails the command, unless the claim has its pods stopped',
   async (t) => {
     const { bavail, bsize } = statfsSync(disk);
     execFileSync('fallocate', ['-l', String(Math.round(bavail * bsize * 0.6)), join(path, 'large')]);
     const warning = /a database may be damaged.*balsa.io\/backup-consistency=Stopped.*not enough free space/;
-    t.match(await volume('backup', 'db'), { consistency: 'Live', message: warning });
+    t.match(await node.balsactl('volume', 'backup', 'db'), { code: 1, stderr: warning });
     const events = () => node.kubectl(['get', 'events', '--field-selector=reason=BackupInconsistent']);
     await eventually('the claim has an event', async () => warning.test(await events()));
     rmSync(join(path, 'large'));
-    const offer = async () =>
-      /consistent one is backup (\w+)/.exec((await node.balsactl('volume', 'restore', 'db')).stderr)?.[1];
-    t.equal(await eventually('the node reports its room again', offer, 180_000), backup.id.slice(0, 8));
+    const choice = new RegExp(`consistent backup, add --backup ${backup.id.slice(0, 8)}`);
+    t.match(await node.balsactl('volume', 'restore', 'db', '--yes'), { code: 1, stderr: choice });
+    await eventually(
+      'the node reports its room again',
+      async () => await volume('backup', 'db').catch(() => {}),
+      180_000,
+      2000,
+    );
 
     const pod = await podUid();
     await node.kubectl(['annotate', 'pvc', 'db', 'balsa.io/backup-consistency=Stopped']);
@@ -251,11 +256,12 @@ await t.test('the claims of a pod are restored together', async (t) => {
   await write(1);
   await backUp();
 
-  await t.test('a script that names one claim replaces only that, after a warning', async (t) => {
+  await t.test('a script that names one claim restores the group, unless it says otherwise', async (t) => {
     await write(2);
-    const alone = await node.balsactl('volume', 'restore', 'table', '--yes');
-    t.match(alone, { code: 0, stderr: /^warning: table was backed up together with wal.*\n.* --group\n.*copying/ });
+    await node.balsactlOutput('volume', 'restore', 'table', '--no-group', '--yes');
     t.equal(await foundAtStart(), '1 2');
+    await node.balsactlOutput('volume', 'restore', 'table', '--yes');
+    t.equal(await foundAtStart(), '1 1');
   });
 
   await t.test('a terminal is offered the group', async (t) => {
@@ -280,7 +286,7 @@ await t.test('the claims of a pod are restored together', async (t) => {
       );
       await node.kubectl(['delete', 'deployment/table', 'pvc/wal']);
       await node.apply(deployment);
-      const refused = await node.balsactl('volume', 'restore', 'table', '--group', '--yes');
+      const refused = await node.balsactl('volume', 'restore', 'table', '--yes');
       t.match(refused, { code: 1, stderr: /2 claims together, but the repository has only 1/ });
       await follow(refused);
       t.equal(await foundAtStart(), '1 1');

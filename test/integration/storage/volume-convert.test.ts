@@ -53,7 +53,7 @@ let advice: string[] = [];
 await t.test('a live backup prints the command, which stops no pod while the disk lacks the space', async (t) => {
   const { bavail, bsize } = statfsSync(disk);
   sh(`fallocate -l ${bavail * bsize - 2 ** 25} filler`, disk);
-  const warning = await node.balsactlOutput('volume', 'backup', 'db');
+  const { stderr: warning } = await node.balsactl('volume', 'backup', 'db');
   advice = /\(Live\).*: balsactl ([^;\n]+)/.exec(warning)?.[1].split(' ') ?? [];
   t.same(advice, ['volume', 'convert', 'db', '-n', 'default'], warning);
 

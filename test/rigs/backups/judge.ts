@@ -35,15 +35,15 @@ export async function startBanks(scope: Scope, fileSystem: FileSystemType, progr
 
   return async (): Promise<Verdict> => {
     const before = await countTransfers(node, 'bank');
-    const lines = await node.balsactlOutput('volume', 'backup', 'bank', 'bank-wal', '-o', 'json');
-    const backups = lines
+    const made = await node.balsactl('volume', 'backup', 'bank', 'bank-wal', '-o', 'json');
+    if (made.code !== 0 && made.stderr.includes('(Live)')) return { consistency: 'Live', warning: made.stderr };
+    if (made.code !== 0) throw new Error(made.stderr);
+    const backups = made.stdout
       .trim()
       .split(/\n(?=\{)/)
       .map((line) => JSON.parse(line));
     const after = await countTransfers(node, 'bank');
     const consistency = [...new Set(backups.map((backup) => backup.consistency))].join('+');
-    const warnings = backups.map(({ message }) => message).filter((message) => message.includes('database'));
-    if (warnings.length > 0) return { consistency, warning: warnings.join('\n') };
 
     const user = {
       readsFirst: count % 2 === 1,

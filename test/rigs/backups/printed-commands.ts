@@ -27,12 +27,10 @@ export interface User {
 
 /** Replaces a claim's files with a backup. Returns the result of the last command, or of the first that fails. */
 export async function restoreAsPrinted(user: User, claim: string, backup: string): Promise<CommandResult> {
-  let command = guideCommand("Replace a claim's files", { db: claim, '1a2b3c4d': backup });
+  const command = guideCommand("Replace a claim's files", { db: claim, '1a2b3c4d': backup });
   if (user.readsFirst) {
     const refusal = await user.balsactl(command);
     if (!refusal.stderr.includes('add --yes')) return refusal;
-    const [instead] = restoreCommandsIn(refusal.stderr.split('To restore them together:')[1] ?? '');
-    command = instead ?? command;
   }
 
   let result = await user.balsactl([...command, '--yes']);

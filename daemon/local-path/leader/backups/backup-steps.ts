@@ -84,6 +84,7 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
   const { claimRef, capacity, storageClassName, accessModes } = volume.spec;
   const { namespace = '', name, uid } = claimRef ?? {};
   const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name: name ?? '' }));
+  const asked = claim && consistencyOf(claim);
   const facts = {
     kind: 'volume',
     ...(await backupOriginOf(client, store)),
@@ -94,12 +95,12 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
     volume: operation.source.volume,
     node: operation.source.node,
     orderedBy: operation.orderedBy === scheduleUser ? 'schedule' : 'user',
+    acceptsLive: asked === 'Live' ? 'true' : undefined,
     size: capacity?.['storage'],
     storageClass: storageClassName,
     accessModes: accessModes?.join('+'),
     claimMetadata: claim && encodeClaimMetadata(claim),
   } as const;
-  const asked = claim && consistencyOf(claim);
   // The repository is opened first, so that no pod is stopped if it is unreachable, or locked by a prune.
   const prepare = (await isServer(operation.source.node)) ? prepareServerBackup : prepareAgentBackup;
   const runBackup = await prepare(options, context, facts);
