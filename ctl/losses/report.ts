@@ -1,7 +1,23 @@
 // A loss is a sentence that names something which a command removes or replaces.
 import { status } from '@grpc/grpc-js';
+import { confirm } from '../../daemon/lib/confirm.ts';
 import { hasCode, isNotFound, messageOf } from '../client/errors.ts';
 import { isExplained } from '../command-line/exit-codes.ts';
+
+/** Neither `undo` nor the trash brings this back, so the command asks first. */
+export interface PermanentLoss {
+  readonly permanent: string;
+}
+
+export type Loss = string | PermanentLoss;
+
+export interface ConfirmFlags {
+  readonly yes?: boolean;
+}
+
+export const permanent = (text: string): PermanentLoss => ({ permanent: text });
+
+export const textOfLoss = (loss: Loss): string => (typeof loss === 'string' ? loss : loss.permanent);
 
 const maxNames = 20;
 
@@ -11,15 +27,21 @@ export function nameList(names: readonly string[]): string {
 }
 
 /** Losses go to standard error, so that scripts can read a command's result alone. */
-export function warnOfLosses(losses: readonly string[]): void {
-  for (const loss of losses) process.stderr.write(`Warning: ${loss}\n`);
+export function warnOfLosses(losses: readonly Loss[]): void {
+  for (const loss of losses) process.stderr.write(`Warning: ${textOfLoss(loss)}\n`);
+}
+
+/** Names the losses. If one is permanent, it throws unless the user accepts that. */
+export async function confirmLosses(losses: readonly Loss[], { yes }: ConfirmFlags): Promise<void> {
+  warnOfLosses(losses);
+  if (!yes && losses.some((loss) => typeof loss !== 'string')) await confirm('This cannot be undone. Go on?');
 }
 
 /**
  * A user may be allowed to remove what they may not list, so a failed search for losses is reported and does not stop
  * the command. Only a failed connection does, because the command would wait for the same failure again.
  */
-export async function checkLosses(search: () => Promise<string[]>): Promise<string[]> {
+export async function checkLosses<T extends Loss>(search: () => Promise<T[]>): Promise<(T | string)[]> {
   try {
     return await search();
   } catch (error) {

@@ -1,7 +1,7 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
+import { confirm } from '../../daemon/lib/confirm.ts';
 import type { ConvertResponse, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { call } from '../client/call.ts';
-import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { follow } from './follow.ts';

@@ -1,10 +1,10 @@
 // `balsactl volume use-copy` and `volume discard-copy`, for the copies of a replicated volume.
 import { status } from '@grpc/grpc-js';
+import { confirm } from '../../daemon/lib/confirm.ts';
 import { CopyRequest, type CopyResponse, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { call } from '../client/call.ts';
 import { hasCode } from '../client/errors.ts';
 import { warnOfLosses } from '../losses/report.ts';
-import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 
 export interface CopyFlags extends OutputFlags {

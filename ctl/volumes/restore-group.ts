@@ -1,6 +1,7 @@
 // `balsactl volume restore --group`: restores all claims that were backed up together.
+
+import { confirm } from '../../daemon/lib/confirm.ts';
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
-import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
 import { describe, describePods, say, warnOfUnrestoredClaims } from './restore-advice.ts';

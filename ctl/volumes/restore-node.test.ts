@@ -1,4 +1,3 @@
-import { Readable } from 'node:stream';
 import t from 'tap';
 import { node, pod } from '../../daemon/apimachinery/testing/objects.ts';
 import { volumeJobsAnnotation } from '../../daemon/local-path/rules/operation.ts';
@@ -34,12 +33,12 @@ t.test("before it asks, a node's restore names the claims whose other instances 
   const all = lost.map((name) => VolumeBackup.create({ volume: `pvc-${name}`, time: '2030-01-01T00:00:00Z' }));
   const backups = { list: (_request, done) => done(null, { backups: all, warnings: [] }) };
   const flags = { fromNode: 'b', to: 'a' };
-  t.intercept(process, 'stdin', { value: Readable.from(['no\n']) });
+  t.intercept(process.stdin, 'isTTY', { value: false });
 
   const [stdout, stderr] = [process.stdout, process.stderr].map((stream) => t.capture(stream, 'write', () => true));
   const outcome = await restoreNode(control as never, { backups } as never, flags).catch(({ message }) => message);
   const said = stderr.args().join('');
   for (const writes of [stdout, stderr]) writes.restore();
   t.match(outcome, /nothing was changed/);
-  t.match(said, /^warning: default\/db-1: if database\/db replicates its data[^\n]*\nGive up b/);
+  t.match(said, /^warning: default\/db-1: if database\/db replicates its data[^\n]*\n$/);
 });

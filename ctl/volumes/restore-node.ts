@@ -5,6 +5,7 @@ import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf } from '../../daemon/apimachinery/volume-match.ts';
+import { confirm } from '../../daemon/lib/confirm.ts';
 import { diskOf } from '../../daemon/local-path/rules/free-space.ts';
 import { whyNodeTakesNoVolume } from '../../daemon/local-path/rules/move-target.ts';
 import { describeOperation, operationOf, withoutOperation } from '../../daemon/local-path/rules/operation.ts';
@@ -22,7 +23,6 @@ import type { ControlClient } from '../../proto/generated/balsa/control/v1/contr
 import { VolumeOperation, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { list } from '../objects/objects.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
-import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
 import { ageOf, backupsOf, newestOwn, printDoubt, shortIdOf } from './backups.ts';

@@ -1,7 +1,7 @@
+import { confirm } from '../../daemon/lib/confirm.ts';
 import { groupRestoreCommand } from '../../daemon/restic/backup-groups.ts';
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { messageOf } from '../client/errors.ts';
-import { confirm } from '../output/confirm.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
 import {

@@ -13,6 +13,7 @@ import * as descriptors from '../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
+import { type Command, onTerminal } from '../../harness/terminal.ts';
 
 t.setTimeout(300_000);
 
@@ -28,8 +29,9 @@ const api = undoApi(control);
 
 function balsactl(words: string, input = ''): Promise<{ code: number; out: string; err: string }> {
   const options = { cwd: directory, env: { ...compileCache, TZ: 'UTC', KUBECONFIG: cluster.kubeconfigPath } };
+  const command: Command = [process.execPath, [join(root, 'dist/balsactl.js'), ...words.split(' ')]];
   return new Promise((resolve) =>
-    execFile(process.execPath, [join(root, 'dist/balsactl.js'), ...words.split(' ')], options, (error, out, err) =>
+    execFile(...(input === '' ? command : onTerminal(...command)), options, (error, out, err) =>
       resolve({ code: Number(error?.code ?? 0), out, err }),
     ).stdin.end(input),
   );

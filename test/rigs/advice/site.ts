@@ -8,6 +8,7 @@ import { compileCache } from '../../harness/compile-cache.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { Host } from '../../harness/sites/host.ts';
 import { NodeSite } from '../../harness/sites/node-site.ts';
+import { onTerminal } from '../../harness/terminal.ts';
 import type { Programs } from '../../harness/test-node.ts';
 import { type VolumePlace, volumeOf } from '../../harness/volumes.ts';
 import { DeployedDatabase } from './database.ts';
@@ -61,7 +62,8 @@ export class AdviceSite extends NodeSite {
     const PATH = `${join(this.scratch, host.name)}:${process.env['PATH']}`;
     const env = { ...compileCache, PATH, HOME: this.scratch, KUBECONFIG: this.server.kubeconfig, GOGC: '800' };
     const options = { env, cwd: this.scratch, input: 'y\n', timeout: 3 * this.#timeoutMs };
-    const { code, stdout, stderr } = await runCommand(...host.node.namespace.enter(['sh', '-ec', line]), options);
+    const command = onTerminal(...host.node.namespace.enter(['sh', '-ec', line]));
+    const { code, stdout, stderr } = await runCommand(...command, options);
     this.transcript.push(`$ ${line}\n${stdout}${stderr}`);
     return { code, text: stdout + stderr };
   }
