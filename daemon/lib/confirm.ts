@@ -19,9 +19,10 @@ export async function confirm(question: string, flags = '--yes'): Promise<void> 
   if (!process.stdin.isTTY || isInBackground())
     throw new Error(`there is no terminal to ask on, so nothing was changed: add ${flags} to go on`);
 
-  using prompt = createInterface({ input: process.stdin, terminal: false });
+  const prompt = createInterface({ input: process.stdin, terminal: false });
   process.stderr.write(`${question} [y/N] `);
   const { value: answer } = await prompt[Symbol.asyncIterator]().next();
+  prompt.close();
   if (answer === undefined) process.stderr.write('\n');
   if (!/^y(es)?$/i.test(answer?.trim() ?? '')) throw new Error('cancelled, nothing was changed');
 }
