@@ -11,6 +11,6 @@ k3s_cluster:
   vars:
     ansible_user: debian
     # One for each architecture, each with its .sha256 file and install.sh beside it.
-    balsa_archives: [/path/to/balsa-0.6.0-linux-amd64.tar.gz]
+    balsa_archives: [/path/to/balsa-0.7.0-linux-amd64.tar.gz]
     # balsa_server_args: --max-pods 200
     # balsa_agent_args: --node-label site=shop

@@ -10,6 +10,8 @@ import { nodeDirectory } from './programs.ts';
 export interface Release {
   readonly version: string;
   readonly commit: string;
+  /** The oldest Node.js that builds and runs it. */
+  readonly nodeMajor: number;
   /** Of a new server's data directory. From 2 on, it has its own keys for Secrets. */
   readonly format: number;
   readonly hasHistory: boolean;
@@ -17,21 +19,25 @@ export interface Release {
   readonly hasRemoteUpgrade: boolean;
 }
 
+const allFeatures = { format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true };
+
 /** The earlier releases of docs/guide/upgrade.md#versions. 0.1.0 builds on Debian 12 and runs on Node 20 only. */
 export const releases: readonly Release[] = [
   {
     version: '0.1.0',
     commit: '968ef53',
+    nodeMajor: 20,
     format: 1,
     hasHistory: false,
     hasExternalEtcd: false,
     hasRemoteUpgrade: false,
   },
-  { version: '0.1.1', commit: 'ae63be5', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: false },
-  { version: '0.2.0', commit: '9687bbc', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
-  { version: '0.3.0', commit: 'fc1cb04', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
-  { version: '0.4.0', commit: '0dd4a66', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
-  { version: '0.5.0', commit: '9630999', format: 2, hasHistory: true, hasExternalEtcd: true, hasRemoteUpgrade: true },
+  { version: '0.1.1', commit: 'ae63be5', nodeMajor: 20, ...allFeatures, hasRemoteUpgrade: false },
+  { version: '0.2.0', commit: '9687bbc', nodeMajor: 20, ...allFeatures },
+  { version: '0.3.0', commit: 'fc1cb04', nodeMajor: 20, ...allFeatures },
+  { version: '0.4.0', commit: '0dd4a66', nodeMajor: 20, ...allFeatures },
+  { version: '0.5.0', commit: '9630999', nodeMajor: 20, ...allFeatures },
+  { version: '0.6.0', commit: '3a41517', nodeMajor: 26, ...allFeatures },
 ];
 
 export const previousRelease: Release = releases.at(-1)!;
@@ -86,10 +92,8 @@ export function archiveOf({ commit }: Release): string {
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.tar.gz'))!);
 }
 
-const node20 = (): string => join(nodeDirectory(20), 'node');
-
 /** Returns the programs of a release, built from this repository's history and cached. */
-export function programsOf({ commit }: Release, node = node20()): Programs {
+export function programsOf({ commit, nodeMajor }: Release, node = join(nodeDirectory(nodeMajor), 'node')): Programs {
   const dist = cached(`release-${commit}`, rocksdbMajor(), (draft) => {
     const tree = checkOut(commit, draft);
     const env = {

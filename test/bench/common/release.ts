@@ -1,10 +1,8 @@
-import { join } from 'node:path';
 import { cached } from '../../../scripts/lib/cache.ts';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { sh } from '../../harness/commands.ts';
 import type { Programs } from '../../harness/test-node.ts';
-import { nodeDirectory } from '../../stacks/programs.ts';
 import { programsOf, type Release } from '../../stacks/release.ts';
 
 /** Makes programs load the addons beside their bundles, which use the host's RocksDB, instead of the shipped stack's. */
@@ -15,7 +13,7 @@ export function withOwnAddons({ balsad, balsactl }: Programs): Programs {
 
 /** Returns a release's bundles and addons, on the Node.js, containerd and CNI plugins of the other sides. */
 export function releasePrograms(release: Release): Programs {
-  const { balsad, balsactl } = programsOf(release, join(nodeDirectory(20), 'node'));
+  const { balsad, balsactl } = programsOf(release);
   return withOwnAddons({
     balsad: [process.execPath, ...nodeOptions, ...balsad.slice(1)],
     balsactl: [process.execPath, ...balsactl.slice(1)],

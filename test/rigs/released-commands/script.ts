@@ -94,6 +94,8 @@ export const script: readonly ScriptLine[] = [
   ...tableAndJson('balsactl top nodes'),
   ...tableAndJson('balsactl top pods'),
   ...tableAndJson('balsactl status'),
+  once('balsactl silence node/$NODE --for 2h --level down -o json'),
+  once('balsactl silence node/$NODE --end -o json'),
   once('balsactl migrate check --from .kube/config -o json'),
 
   once('balsactl node drain $NODE --dry-run -o json'),
