@@ -1,3 +1,4 @@
+import { isHeld, takeTurns } from '../apimachinery/balsa/successors.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { AssumedClaims } from './devices/assumed-claims.ts';
@@ -33,6 +34,8 @@ export class SchedulerCache {
   readonly preempted: Set<string> = new Set();
   /** How many placed pods have each priority. */
   readonly #priorities = new Map<number, number>();
+  /** Uids of the placed pods that are held. */
+  readonly #held = new Set<string>();
   #list: readonly NodeInfo[] | undefined;
 
   constructor() {
@@ -121,6 +124,20 @@ export class SchedulerCache {
     return count;
   }
 
+  /** Runs `decide` without the pods that never run at the same time as this one. It must be synchronous. */
+  withoutThoseTakingTurns(pod: Pod, decide: () => void): void {
+    const absent = (isHeld(pod) ? this.#pods.keys() : this.#held.values())
+      .map((uid) => this.#pods.get(uid)!)
+      .filter(({ info }) => takeTurns(pod, info.pod))
+      .toArray();
+    for (const { info } of absent) this.#remove(info.uid);
+    try {
+      decide();
+    } finally {
+      for (const { info, nodeName, assumed } of absent) this.#place(info, nodeName, assumed);
+    }
+  }
+
   /** Takes back what `assume` did; a no-op once the API has confirmed it. */
   forget(uid: string): void {
     if (this.#pods.get(uid)?.assumed === true) {
@@ -133,7 +150,8 @@ export class SchedulerCache {
     const info = podInfoOf(pod);
     const nodeName = pod.spec.nodeName ?? '';
     const old = this.#pods.get(info.uid);
-    const staysPut = old?.nodeName === nodeName && old.info.priority === info.priority;
+    const staysPut =
+      old?.nodeName === nodeName && old.info.priority === info.priority && isHeld(old.info.pod) === isHeld(pod);
     if (!staysPut || !equalJson(old.info.pod.metadata.labels, pod.metadata.labels)) {
       this.#place(info, nodeName, false);
       return;
@@ -158,6 +176,7 @@ export class SchedulerCache {
     const node = this.#infoOf(nodeName);
     node.addPod(info);
     this.#pods.set(info.uid, { info, nodeName, assumed });
+    if (isHeld(info.pod)) this.#held.add(info.uid);
     this.counts.podMoved(info, nodeName, 1);
     this.terms.podMoved(info, nodeName, 1);
     this.#priorities.set(info.priority, (this.#priorities.get(info.priority) ?? 0) + 1);
@@ -169,6 +188,7 @@ export class SchedulerCache {
       return;
     }
     this.#pods.delete(uid);
+    this.#held.delete(uid);
     this.counts.podMoved(placed.info, placed.nodeName, -1);
     this.terms.podMoved(placed.info, placed.nodeName, -1);
     const left = (this.#priorities.get(placed.info.priority) ?? 0) - 1;

@@ -11,9 +11,11 @@
 // The cache may count a pod that is not bound, but must not lack one that this loop has bound, or a
 // node would be overcommitted. A binding that has failed may still have been stored, so the pod
 // keeps its room until a read shows where it is.
+
 import { setMaxListeners } from 'node:events';
 import { isTooLate } from '../apimachinery/api-error.ts';
 import type { LoadedPlugins, PluginHooks } from '../apimachinery/balsa/plugin-hooks.ts';
+import { holdsSuccessors, isHeld, waitingForOldPod } from '../apimachinery/balsa/successors.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -167,17 +169,27 @@ export class SchedulingLoop {
         this.#unschedulable(queued, noNodesMessage, new Set(), start, '');
         return;
       }
-      const result = placer.place(cycle);
-      countAlgorithm((performance.now() - start) / 1000);
-      if ('unschedulable' in result) {
-        this.#noNode(cycle, queued, result.unschedulable, start);
-      } else {
-        this.#decided(cycle, queued, result.node, start);
-      }
+      const { pod } = queued.info;
+      cache.withoutThoseTakingTurns(pod, () => {
+        const result = placer.place(cycle);
+        countAlgorithm((performance.now() - start) / 1000);
+        if ('unschedulable' in result) this.#noNode(cycle, queued, result.unschedulable, start);
+        else if (isHeld(pod) && !holdsSuccessors(result.node.node!)) this.#keepUnbound(queued, result.node);
+        else this.#decided(cycle, queued, result.node, start);
+      });
     } catch (error) {
       this.#logger.error({ pod: queued.info.pod.metadata.name, err: error }, 'scheduling attempt failed');
       this.#failed(queued, error, start);
     }
+  }
+
+  /** compat(0.6.0): The node's kubelet would start a successor at once, so the pod is bound after its release. */
+  #keepUnbound({ info }: QueuedPod, node: NodeInfo): void {
+    this.queue.unschedulable(info.uid, new Set());
+    const message = `the pod fits on node ${node.name}, and is bound once the pod that it replaces has stopped`;
+    this.#writeStatus(info, {
+      condition: { type: 'PodScheduled', status: 'False', reason: waitingForOldPod, message },
+    });
   }
 
   #decided(cycle: Cycle, queued: QueuedPod, node: NodeInfo, start: number): void {

@@ -28,6 +28,7 @@ export const paths = {
     ...below('daemon/controllers', 'brakes/brakes. convergence.'),
     ...below('daemon', 'apimachinery/cel/program. haproxy/hostile-text. kubelet/kubelet. lib/cache-growth.'),
     ...below('daemon', 'local-path/node/jobs/staging. node/components. node/load-server. plugins/plugin-host.'),
+    'daemon/node/one-writer.',
     ...below('daemon', 'node/planned-ends. scheduler/requeue. store/embedded/embedded. store/embedded/native.'),
   ],
   /** Tests that CI leaves to the full run: rigs, sanitizer builds, and costly tests of what CI has a cheaper test for. */

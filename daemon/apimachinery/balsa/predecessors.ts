@@ -1,8 +1,10 @@
-// A Deployment with one replica and `Recreate` or `maxSurge: 0` says "never two". Kubernetes keeps that promise only in a
-// rollout with `Recreate`. Balsa also keeps it on the pod's volumes when the pod is deleted or evicted, in two steps.
+// An only replica that writes data never runs beside its predecessor, whether that pod leaves in a rollout, a deletion or
+// an eviction. Two steps see to that.
 //
-// The ReplicaSet creates no pod while a predecessor is still stopping on any node that reports. It cannot see a
-// predecessor that was deleted by force, or whose node returns after a long silence. So it also names the Deployment in
-// an annotation of the new pod, and the kubelet starts that pod only after the predecessors on its own node have stopped.
+// The pod's controller starts no pod while a predecessor may still run, even on a node that is silent. It cannot see a
+// predecessor that was deleted by force. So it also names the workload in an annotation of the new pod, and the kubelet
+// starts that pod only after the predecessors on its own node have stopped.
+//
+// successors.ts says how a rollout keeps the old pod serving until the new one can start.
 
 export const startsAfterAnnotation = 'balsa.io/starts-after-pods-of';

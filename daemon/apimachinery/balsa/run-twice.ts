@@ -3,12 +3,14 @@
 //
 // A second copy of a database corrupts its files, so the answer is yes only on evidence. Either several replicas already
 // run side by side, or an only replica has nothing that a second copy could damage or take away, or its owner says so.
+
 import { hostPortsOf } from '../host-ports.ts';
 import { scaledValue } from '../int-or-string.ts';
 import { controllerOf, isControlledBy } from '../owner-reference.ts';
 import type { Deployment, ReplicaSet } from '../types/apps-v1.ts';
-import type { Container, Pod, PodSpec, Service } from '../types/core-v1.ts';
-import { writtenVolumesOf } from '../written-volumes.ts';
+import type { Job } from '../types/batch-v1.ts';
+import type { Container, Pod, PodSpec, PodTemplateSpec, Service } from '../types/core-v1.ts';
+import { hasData, writtenVolumesOf } from '../written-volumes.ts';
 import { fastFailoverChoiceOf } from './fast-failover-annotation.ts';
 
 /** Why a pod must not run beside its replacement. Each text follows the pod's name. */
@@ -60,10 +62,25 @@ export function whyRunsOnce(pod: Pod, lookups: WorkloadLookups): ReasonToRunOnce
 
   const strategy = deployment && whyNoSurge(deployment);
   if (strategy !== undefined || choice === true) return strategy;
-  if (writtenVolumesOf(pod.spec).length > 0) return 'OnlyWriter';
+  const written = writtenVolumesOf(pod.spec);
+  if (hasData(pod.spec) || written.some(({ ephemeral }) => ephemeral)) return 'OnlyWriter';
   if (isReachedAtNode(pod, lookups)) return 'NodeAddress';
-  return mayUseHardware(pod.spec) ? 'NodeHardware' : undefined;
+  // What else it can write to is a socket or a device of its node.
+  return written.length > 0 || mayUseHardware(pod.spec) ? 'NodeHardware' : undefined;
 }
+
+/** Whether the pods of a template that has one replica, or one on each node, must take turns. */
+export const needsOneWriter = (template: PodTemplateSpec | undefined): boolean =>
+  template !== undefined && hasData(template.spec) && fastFailoverChoiceOf(template) !== true;
+
+/** Whether the Deployment's pods must take turns if they have data. Steps 3 to 5 of `whyRunsOnce`, for its template. */
+export const allowsOnePod = (deployment: Deployment): boolean =>
+  (deployment.spec.replicas ?? 1) <= 1 &&
+  (whyNoSurge(deployment) !== undefined || fastFailoverChoiceOf(deployment.spec.template) !== true);
+
+/** Whether the Job runs one pod at a time, which must be alone with its data. */
+export const isOnlyWriterJob = ({ spec: { parallelism = 1, completions = parallelism, template } }: Job): boolean =>
+  Math.min(parallelism, completions) <= 1 && needsOneWriter(template);
 
 export function replicaSetOf(pod: Pod, lookups: WorkloadLookups): ReplicaSet | undefined {
   const owner = controllerOf(pod);

@@ -1,3 +1,5 @@
+import { needsOneWriter } from '../../apimachinery/balsa/run-twice.ts';
+import { canBeHeld } from '../../apimachinery/balsa/successors.ts';
 import { isPodAvailable, isPodReady } from '../../apimachinery/conditions.ts';
 import { scaledValue } from '../../apimachinery/int-or-string.ts';
 import type { DaemonSet } from '../../apimachinery/types/apps-v1.ts';
@@ -19,6 +21,8 @@ export interface DaemonPlanInput {
   readonly podsByNode: ReadonlyMap<string, readonly Pod[]>;
   readonly hash: string;
   readonly now: Date;
+  /** Whether a held pod waits for nothing but the end of the old one. */
+  readonly canTakeOver: (pod: Pod) => boolean;
 }
 
 /** One pod on every node that should have one, none elsewhere; of several the oldest stays. */
@@ -27,7 +31,7 @@ export function planPlacement(input: DaemonPlanInput): DaemonPlan {
   const doomed: Pod[] = [];
   const failed: Pod[] = [];
   const succeeded: Pod[] = [];
-  const surge = allowsSurge(input.set);
+  const surge = allowsSurge(input);
   for (const node of input.nodes) {
     const name = node.metadata.name ?? '';
     const { shouldRun, mayStay } = nodeFitness(input.set, node);
@@ -58,7 +62,7 @@ export function planPlacement(input: DaemonPlanInput): DaemonPlan {
 
 function duplicates(input: DaemonPlanInput, running: readonly Pod[]): Pod[] {
   const oldestFirst = [...running].sort(compareAge);
-  if (!allowsSurge(input.set)) return oldestFirst.slice(1);
+  if (!allowsSurge(input)) return oldestFirst.slice(1);
   // While a node surges it has one pod of each version, until the new one is available or the old one is not ready.
   const updated = oldestFirst.filter((pod) => isUpdated(input.set, pod, input.hash));
   const old = oldestFirst.filter((pod) => !isUpdated(input.set, pod, input.hash));
@@ -123,16 +127,19 @@ function planSurge(input: DaemonPlanInput): { create: readonly string[]; delete:
   const now: string[] = [];
   const candidates: string[] = [];
   const misscheduled: Pod[] = [];
+  const isWriter = needsOneWriter(input.set.spec.template);
   let surging = 0;
   let available = 0;
   for (const entry of nodePods(input)) {
     const serving = entry?.old ?? entry?.updated;
     if (serving !== undefined && isAvailable(serving)) available++;
+    // A writer's old pod has gone before its new one starts, so a new pod that fails must hold up the other nodes.
+    if (isWriter && entry?.old === undefined && !(serving !== undefined && isAvailable(serving))) surging++;
     if (entry?.old === undefined) continue;
     const { node, updated, old } = entry;
     if (updated !== undefined) {
-      if (isAvailable(updated)) doomed.push(old);
-      else surging++;
+      if (isAvailable(updated) || input.canTakeOver(updated)) doomed.push(old);
+      if (!isAvailable(updated)) surging++;
     } else if (fit.get(node) === true) {
       (isAvailable(old) ? candidates : now).push(node);
     } else if (fit.has(node)) {
@@ -153,12 +160,14 @@ function desiredCount({ set, nodes }: DaemonPlanInput): number {
   return nodes.filter((node) => nodeFitness(set, node).shouldRun).length;
 }
 
-function allowsSurge({ spec: { updateStrategy } }: DaemonSet): boolean {
+function allowsSurge({ set, nodes }: DaemonPlanInput): boolean {
+  const { updateStrategy, template } = set.spec;
+  if (needsOneWriter(template) && !canBeHeld(template.spec ?? {}, () => nodes)) return false;
   return updateStrategy?.type !== 'OnDelete' && scaledValue(updateStrategy?.rollingUpdate?.maxSurge ?? 0, 1, true) > 0;
 }
 
 function surgeOf(input: DaemonPlanInput): number {
-  if (!allowsSurge(input.set)) return 0;
+  if (!allowsSurge(input)) return 0;
   return scaledValue(input.set.spec.updateStrategy?.rollingUpdate?.maxSurge ?? 0, desiredCount(input), true);
 }
 

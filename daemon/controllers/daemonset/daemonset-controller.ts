@@ -1,5 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { isPodAvailable, isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
+import { needsOneWriter } from '../../apimachinery/balsa/run-twice.ts';
+import { isHeld } from '../../apimachinery/balsa/successors.ts';
+import { isPodActive, isPodAvailable, isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../apimachinery/types/apps-v1.ts';
@@ -19,6 +21,13 @@ import { PodControl } from '../workload/pod-control.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
 import { claimCandidates } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
+import {
+  annotateWriter,
+  canTakeOver,
+  oneWriterOptOut,
+  oneWriterReason,
+  Predecessors,
+} from '../workload/predecessors.ts';
 import { RevisionHistory } from '../workload/revision-history.ts';
 import { slowStart } from '../workload/slow-start.ts';
 import { omitZero, sameStatus } from '../workload/status-equal.ts';
@@ -48,6 +57,7 @@ class DaemonSetController {
   readonly #expectations: Expectations;
   readonly #control: PodControl;
   readonly #brake: PodBrake;
+  readonly #predecessors: Predecessors;
   readonly #history: RevisionHistory;
   /** By the set's key and the node. A change of the spec, which may be the cure, clears a set's entries. */
   readonly #failures = new Map<string, FailuresByNode>();
@@ -58,6 +68,7 @@ class DaemonSetController {
     this.#control = new PodControl(context, daemonsets);
     const placeOf = (pod: Pod): string => targetNode(pod) ?? '';
     this.#brake = new PodBrake(context, { ownerResource: daemonsets, queue: () => this.#queue, placeOf });
+    this.#predecessors = new Predecessors(context, daemonsets, () => this.#queue);
     this.#history = new RevisionHistory(context, daemonsets, hashLabel, (key) => this.#queue.add(key));
     this.#queue = context.reconciler('daemonset', workers, (key) => this.#reconcile(key));
     const enqueue = (set: DaemonSet): void => this.#queue.add(keyOf(set));
@@ -128,6 +139,7 @@ class DaemonSetController {
       nodes: this.#nodes.lister.list(),
       podsByNode: byNode(members),
       now: this.#context.now(),
+      canTakeOver: (pod: Pod) => canTakeOver(pod, this.#nodes),
     };
     const waitMs = nextAvailableInMs(members, set.spec.minReadySeconds, input.now);
     if (waitMs !== undefined) this.#queue.addAfter(key, waitMs);
@@ -146,6 +158,7 @@ class DaemonSetController {
   /** Places pods first; the update goes on once every node is as it should be but for the version. */
   async #act(key: string, input: DaemonPlanInput): Promise<unknown> {
     const { set } = input;
+    await this.#releaseSuccessors(input);
     const placement = planPlacement(input);
     const delayed = new Set(placement.failed.filter((pod) => this.#backsOff(key, pod)));
     this.#announce(
@@ -160,6 +173,26 @@ class DaemonSetController {
     if (placement.create.length > 0 || doomed.length > 0) return this.#sync(key, input, placement.create, doomed);
     const update = planUpdate(input);
     return this.#sync(key, input, update.create, update.delete);
+  }
+
+  /** A held pod starts once it is the only pod of its node that may ever run. */
+  async #releaseSuccessors({ podsByNode }: DaemonPlanInput): Promise<void> {
+    for (const members of podsByNode.values()) {
+      const [only, ...others] = members.filter((pod) => isPodActive(pod) || this.#predecessors.mayWrite(pod));
+      if (only !== undefined && others.length === 0 && isHeld(only)) await this.#predecessors.release(only);
+    }
+  }
+
+  /** In a surge, a writer's new pod is held for as long as another pod of its node may write. */
+  #newPod({ set, hash, podsByNode }: DaemonPlanInput, nodeName: string): Pod {
+    const pod = daemonPod(set, nodeName, hash);
+    if (!needsOneWriter(set.spec.template)) return pod;
+
+    const waits = podsByNode.get(nodeName)?.some((other) => isHeld(other) || this.#predecessors.mayWrite(other));
+    annotateWriter(pod, set.metadata.name ?? '', waits ? set.metadata.uid : undefined);
+    const order = 'The pods write to a volume, so on each node the old pod stops before the new one starts';
+    if (waits) this.#context.event(daemonsets, set, 'Normal', oneWriterReason, `${order}. ${oneWriterOptOut}`);
+    return pod;
   }
 
   #announce(set: DaemonSet, type: 'Normal' | 'Warning', reason: string, state: string, found: readonly Pod[]): void {
@@ -192,14 +225,14 @@ class DaemonSetController {
     create: readonly string[],
     doomed: readonly Pod[],
   ): Promise<unknown> {
-    const { set, hash } = input;
+    const { set } = input;
     const nodesToFill = this.#brake.admit(set, input.nodes.length, create).slice(0, burstReplicas);
     const podsToDelete = doomed.slice(0, burstReplicas);
     if (nodesToFill.length + podsToDelete.length === 0) return undefined;
     this.#expectations.begin(key, podsToDelete.map(keyOf));
     const { error } = await slowStart(nodesToFill.length, async (i) => {
       try {
-        const pod = await this.#control.create(set, daemonPod(set, nodesToFill[i] ?? '', hash));
+        const pod = await this.#control.create(set, this.#newPod(input, nodesToFill[i] ?? ''));
         this.#expectations.expectCreation(key, keyOf(pod));
       } catch (error) {
         if (!isNamespaceTerminating(error)) throw error;

@@ -1,10 +1,12 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { whyNoSurge } from '../../apimachinery/balsa/run-twice.ts';
+import { isHeld, successorAnnotation, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { deployments, pods, replicasets } from '../../apimachinery/types/resources.ts';
+import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import { deployments, nodes, pods, replicasets } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { selecting, specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
@@ -14,6 +16,7 @@ import { claimObjects } from '../workload/claim.ts';
 import { refersTo } from '../workload/owner-reference.ts';
 import { claimCandidates, controlledBy, indexByController } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
+import { oneWriterOptOut, oneWriterReason } from '../workload/predecessors.ts';
 import { sameStatus } from '../workload/status-equal.ts';
 import { newCondition, progressing, reasons, setCondition } from './deployment-conditions.ts';
 import {
@@ -24,6 +27,7 @@ import {
   rolloutStatus,
   stallCheckInMs,
 } from './deployment-status.ts';
+import { needsHandover, planHandover } from './handover.ts';
 import { type Rollout, syncReplicaSets, updateDeploymentStatus } from './new-replica-set.ts';
 import { isScalingEvent, scaleSets } from './proportional-scaling.ts';
 import { ReplicaSetWriter } from './replica-set-writer.ts';
@@ -40,6 +44,7 @@ import {
 } from './rollout-limits.ts';
 
 const cacheCheckIntervalMs = 1000;
+const handoverCheckMs = 10_000;
 /** How long a saturated server may hold back an interim status. */
 const interimStatusDelayMs = 3000;
 
@@ -52,6 +57,7 @@ class DeploymentController {
   readonly #deployments: Informer<Deployment>;
   readonly #sets: Informer<ReplicaSet>;
   readonly #pods: Informer<Pod>;
+  readonly #nodes: Informer<Node>;
   readonly #writer: ReplicaSetWriter;
   readonly #queue: WorkQueue;
 
@@ -71,7 +77,11 @@ class DeploymentController {
     });
     indexByController(this.#sets);
     this.#writer = new ReplicaSetWriter(context.client, this.#sets);
-    this.#pods = context.watch(pods, { onDelete: (pod) => this.#podDeleted(pod) });
+    this.#pods = context.watch(pods, {
+      onUpdate: (pod) => this.#podChanged(pod),
+      onDelete: (pod) => this.#podDeleted(pod),
+    });
+    this.#nodes = context.informer(nodes);
     indexByController(this.#pods);
   }
 
@@ -95,13 +105,22 @@ class DeploymentController {
     if (owner !== undefined) this.#queue.add(keyOf(owner));
   }
 
+  #ownerOfPod(pod: Pod): Deployment | undefined {
+    const reference = controllerOf(pod);
+    if (reference === undefined || !refersTo(reference, replicasets)) return undefined;
+    const set = this.#sets.lister.get(joinKey(pod.metadata.namespace, reference.name));
+    return set && this.#ownerOf(set);
+  }
+
+  /** A handover waits for the successor to be prepared, which changes no replica set. */
+  #podChanged(pod: Pod): void {
+    const owner = isHeld(pod) ? this.#ownerOfPod(pod) : undefined;
+    if (owner !== undefined) this.#queue.add(keyOf(owner));
+  }
+
   /** A Recreate rollout waits for the last old pod to be gone, which changes no replica set. */
   #podDeleted(pod: Pod): void {
-    const reference = controllerOf(pod);
-    if (reference === undefined || !refersTo(reference, replicasets)) return;
-    const set = this.#sets.lister.get(joinKey(pod.metadata.namespace, reference.name));
-    if (set === undefined) return;
-    const owner = this.#ownerOf(set);
+    const owner = this.#ownerOfPod(pod);
     if (owner !== undefined && !isRollingUpdate(owner)) this.#queue.add(keyOf(owner));
   }
 
@@ -123,6 +142,7 @@ class DeploymentController {
       return this.#writeCounts(rollout);
     }
     const deployment = await this.#syncPausedCondition(cached);
+    if (needsHandover(deployment, sets)) return this.#handOver(deployment, sets);
     if (deployment.spec.paused === true || isScalingEvent(deployment, sets)) return this.#scale(deployment, sets);
     return isRollingUpdate(deployment) ? this.#rollingUpdate(deployment, sets) : this.#recreate(deployment, sets);
   }
@@ -159,6 +179,25 @@ class DeploymentController {
     await this.#resize(rollout.deployment, scaleSets(rollout.deployment, rollout.newSet, rollout.old));
     if (deployment.spec.paused === true) await this.#deleteHistory(rollout.deployment, rollout.old);
     await this.#writeCounts(rollout);
+  }
+
+  async #handOver(deployment: Deployment, sets: readonly ReplicaSet[]): Promise<void> {
+    const isPaused = deployment.spec.paused === true;
+    const writer = isPaused ? undefined : this.#writer;
+    const rollout = await syncReplicaSets(this.#context, deployment, sets, writer, { startsEmpty: true });
+    const { newSet, old } = rollout;
+    const resizes = planHandover(rollout.deployment, newSet, old, { pods: this.#pods, nodes: this.#nodes });
+    await this.#resize(rollout.deployment, resizes);
+
+    if (resizes.some((resize) => resize.successorOf !== undefined)) {
+      const order =
+        'The only replica writes to a volume, so its old pod stops before the new one starts. It serves until the new pod has a node and its images';
+      const optOut = whyNoSurge(deployment) === undefined ? `. ${oneWriterOptOut}` : '';
+      this.#context.event(deployments, deployment, 'Normal', oneWriterReason, order + optOut);
+    }
+    // A node that turns Ready again queues no Deployment.
+    if (!isPaused) this.#queue.addAfter(keyOf(deployment), handoverCheckMs);
+    return isPaused ? this.#writeCounts(rollout) : this.#writeRollout(rollout);
   }
 
   async #rollingUpdate(deployment: Deployment, sets: readonly ReplicaSet[]): Promise<void> {
@@ -207,14 +246,16 @@ class DeploymentController {
   /** Sets the sizes, and the annotations that say what they were reckoned from. */
   async #resize(deployment: Deployment, resizes: readonly Resize[]): Promise<void> {
     const desired = desiredReplicas(deployment);
-    for (const { set, replicas } of resizes) {
+    for (const { set, replicas, successorOf: incumbent } of resizes) {
       const before = replicasOf(set);
+      const { [successorAnnotation]: _, ...others } = set.metadata.annotations ?? {};
       const annotations = withReplicasAnnotations(
-        set.metadata.annotations ?? {},
+        incumbent === undefined ? others : { ...others, [successorAnnotation]: incumbent },
         desired,
         desired + maxSurge(deployment),
       );
-      if (before === replicas && (replicas === 0 || sameAnnotations(annotations, set.metadata.annotations))) continue;
+      const staysEmpty = replicas === 0 && successorOf(set) === undefined;
+      if (before === replicas && (staysEmpty || sameAnnotations(annotations, set.metadata.annotations))) continue;
       await this.#writer.write('update', deployment, {
         ...set,
         metadata: { ...set.metadata, annotations: { ...annotations } },

@@ -26,7 +26,7 @@ import {
   withReplicasAnnotations,
 } from './revision.ts';
 import { newSetReplicas } from './rolling-update.ts';
-import { compareCreation, desiredReplicas, maxSurge, replicasOf } from './rollout-limits.ts';
+import { compareCreation, desiredReplicas, maxSurge } from './rollout-limits.ts';
 
 const maxNameLength = 253;
 
@@ -58,6 +58,7 @@ export async function syncReplicaSets(
   deployment: Deployment,
   sets: readonly ReplicaSet[],
   writer?: ReplicaSetWriter,
+  { startsEmpty = false } = {},
 ): Promise<Rollout> {
   const found = findNewSet(deployment, sets);
   const old = sets.filter((set) => set.metadata.uid !== found?.metadata.uid);
@@ -74,7 +75,7 @@ export async function syncReplicaSets(
     };
   }
   if (writer === undefined) return { deployment, newSet: undefined, old };
-  return createNewSet(context, writer, deployment, old, revision);
+  return createNewSet(context, writer, deployment, old, revision, startsEmpty ? 0 : newSetReplicas(deployment, old, 0));
 }
 
 async function refreshNewSet(
@@ -101,9 +102,9 @@ async function createNewSet(
   deployment: Deployment,
   old: readonly ReplicaSet[],
   revision: bigint,
+  replicas: number,
 ): Promise<Rollout> {
-  const wanted = newReplicaSet(deployment, old, revision);
-  const replicas = replicasOf(wanted);
+  const wanted = newReplicaSet(deployment, replicas, revision);
   let newSet: ReplicaSet;
   let created = true;
   try {
@@ -130,7 +131,7 @@ async function createNewSet(
   };
 }
 
-function newReplicaSet(deployment: Deployment, old: readonly ReplicaSet[], revision: bigint): ReplicaSet {
+function newReplicaSet(deployment: Deployment, replicas: number, revision: bigint): ReplicaSet {
   const { template, selector, minReadySeconds = 0 } = deployment.spec;
   const hash = templateHash(template, deployment.status?.collisionCount);
   const labels = { ...template.metadata?.labels, [podTemplateHashLabel]: hash };
@@ -153,7 +154,7 @@ function newReplicaSet(deployment: Deployment, old: readonly ReplicaSet[], revis
       ownerReferences: [makeControllerReference(deployments, deployment)],
     },
     spec: {
-      replicas: newSetReplicas(deployment, old, 0),
+      replicas,
       ...(minReadySeconds === 0 ? {} : { minReadySeconds }),
       selector: { ...selector, matchLabels: { ...selector.matchLabels, [podTemplateHashLabel]: hash } },
       template: { ...template, metadata: { ...template.metadata, labels } },

@@ -1,3 +1,4 @@
+import { successorAnnotation } from '../../apimachinery/balsa/successors.ts';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 
 export const revisionAnnotation = 'deployment.kubernetes.io/revision';
@@ -15,6 +16,7 @@ const notCopied: ReadonlySet<string> = new Set([
   revisionHistoryAnnotation,
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
+  successorAnnotation,
   'deprecated.deployment.rollback.to',
 ]);
 

@@ -14,6 +14,8 @@ import {
 export interface Resize {
   readonly set: ReplicaSet;
   readonly replicas: number;
+  /** The UID of the set for which this one stands by. Without it, the set does not stand by. */
+  readonly successorOf?: string | undefined;
 }
 
 /** The size the new replica set may grow to now, without exceeding desired + maxSurge pods over `all` sets. */

@@ -16,6 +16,7 @@ import { Expectations } from '../workload/expectations.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
 import { claimCandidates } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
+import { Predecessors } from '../workload/predecessors.ts';
 import { JobBackoff } from './job-backoff.ts';
 import { ensureJobCondition, isJobFinished, isManagedExternally, newJobCondition } from './job-conditions.ts';
 import { JobPods, type PodChanges } from './job-pods.ts';
@@ -58,13 +59,15 @@ class JobController {
   readonly #pods: Informer<Pod>;
   readonly #expectations: Expectations;
   readonly #jobPods: JobPods;
+  readonly #predecessors: Predecessors;
   readonly #records = new Map<string, JobRecord>();
 
   constructor(context: ControllerContext, workers: number) {
     this.#context = context;
     this.#expectations = new Expectations(context.clock);
     const brake = new PodBrake(context, { ownerResource: jobs, queue: () => this.#queue });
-    this.#jobPods = new JobPods(context, this.#expectations, brake);
+    this.#predecessors = new Predecessors(context, jobs, () => this.#queue);
+    this.#jobPods = new JobPods(context, this.#expectations, brake, this.#predecessors);
     this.#queue = context.reconciler('job', workers, (key) => this.#reconcile(key));
     const enqueue = (job: Job): void => this.#queue.add(keyOf(job));
     this.#jobs = context.watch(jobs, { onAdd: enqueue, onUpdate: enqueue, onDelete: enqueue });
@@ -79,6 +82,7 @@ class JobController {
 
   #forget(key: string): void {
     this.#expectations.forget(key);
+    this.#predecessors.forget(key);
     this.#records.delete(key);
   }
 

@@ -1,15 +1,21 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { isOnlyWriterJob } from '../../apimachinery/balsa/run-twice.ts';
 import { isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
+import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
 import type { EnvVar, Pod } from '../../apimachinery/types/core-v1.ts';
 import { jobs, pods } from '../../apimachinery/types/resources.ts';
+import { writeToSameVolume } from '../../apimachinery/written-volumes.ts';
+import type { Informer } from '../../client/informer.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { objectKey } from '../object-key.ts';
+import { joinKey, objectKey } from '../object-key.ts';
 import type { Expectations } from '../workload/expectations.ts';
 import { PodControl, podFromTemplate } from '../workload/pod-control.ts';
+import { isTerminating } from '../workload/pod-state.ts';
+import { annotateWriter, type Predecessors } from '../workload/predecessors.ts';
 import { slowStart } from '../workload/slow-start.ts';
 import { finishedAt, remainingAfter } from './job-backoff.ts';
 import {
@@ -46,8 +52,12 @@ export class JobPods {
   readonly #expectations: Expectations;
   readonly #control: PodControl;
   readonly #brake: PodBrake;
+  readonly #predecessors: Predecessors;
+  readonly #jobs: Informer<Job>;
 
-  constructor(context: ControllerContext, expectations: Expectations, brake: PodBrake) {
+  constructor(context: ControllerContext, expectations: Expectations, brake: PodBrake, predecessors: Predecessors) {
+    this.#predecessors = predecessors;
+    this.#jobs = context.informer(jobs);
     this.#brake = brake;
     this.#context = context;
     this.#expectations = expectations;
@@ -67,9 +77,26 @@ export class JobPods {
     if (surplus.length > 0) return this.#scaleDown(view, surplus.slice(0, maxPodsPerRound));
     const reserved = job.spec.podReplacementPolicy === 'Failed' ? view.terminating : 0;
     const missing = wanted - reserved - active.length;
-    if (missing <= 0) return unchanged(view);
+    if (missing <= 0 || this.#waitsForPredecessor(view)) return unchanged(view);
     if (backoffMs > 0 && view.failedIndexes === undefined) return { ...unchanged(view), requeueAfterMs: backoffMs };
     return this.#scaleUp(view, Math.min(this.#brake.admitCount(job, wanted, missing), maxPodsPerRound));
+  }
+
+  /** A CronJob's `Replace` deletes the last Job, whose pod is deleted a moment later and then takes its time to stop. */
+  #waitsForPredecessor({ job, pods: own }: JobView): boolean {
+    if (!isOnlyWriterJob(job)) return false;
+
+    const { namespace } = job.metadata;
+    const hasLostItsJob = (pod: Pod): boolean => {
+      const owner = controllerOf(pod);
+      if (owner?.kind !== 'Job') return false;
+      const found = this.#jobs.lister.get(joinKey(namespace, owner.name));
+      return found?.metadata.uid !== owner.uid || isTerminating(found);
+    };
+    const leaving = [...own, ...this.#predecessors.writersOf(namespace, workloadOf(job))].filter(
+      (pod) => (isTerminating(pod) || hasLostItsJob(pod)) && writeToSameVolume(pod.spec, job.spec.template.spec),
+    );
+    return this.#predecessors.holdUp(job, leaving);
   }
 
   async #scaleDown(view: JobView, doomed: readonly Pod[]): Promise<PodChanges> {
@@ -176,10 +203,17 @@ function wantedActive({ job, active, succeeded, failedIndexes }: JobView): numbe
   return Math.max(0, Math.min(remaining, parallelism));
 }
 
+/** The runs of a CronJob follow each other on the same data. */
+function workloadOf(job: Job): string {
+  const owner = controllerOf(job);
+  return (owner?.kind === 'CronJob' ? owner.name : job.metadata.name) ?? '';
+}
+
 function newPod(view: JobView, index: number | undefined): Pod {
   const { job } = view;
   const pod = podFromTemplate(job.spec.template, job, jobs);
   pod.metadata.finalizers = [...new Set([...(pod.metadata.finalizers ?? []), trackingFinalizer])];
+  if (isOnlyWriterJob(job)) annotateWriter(pod, workloadOf(job));
   if (index === undefined) return pod;
   const name = job.metadata.name ?? '';
   const suffix = `-${index}-`;

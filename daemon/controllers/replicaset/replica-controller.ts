@@ -4,22 +4,23 @@ import {
   replacementReasonOf,
   whyNotReplaceable,
 } from '../../apimachinery/balsa/pod-replacement.ts';
-import { startsAfterAnnotation } from '../../apimachinery/balsa/predecessors.ts';
+import { isHeld, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { isPodActive, isPodAvailable, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
+import type { ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { nodes, pods } from '../../apimachinery/types/resources.ts';
+import { pods } from '../../apimachinery/types/resources.ts';
+import { hasData, writeToSameVolume } from '../../apimachinery/written-volumes.ts';
 import type { Informer } from '../../client/informer.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
-import { waitingReason } from '../../client/wait-events.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { revisionAnnotation } from '../deployment/revision.ts';
+import { isEmpty } from '../deployment/rollout-limits.ts';
 import { DeletedNamespaces } from '../namespace/deleted-namespaces.ts';
 import { objectKey } from '../object-key.ts';
 import { replacementLookups } from '../replacement/lookups.ts';
@@ -30,11 +31,12 @@ import { PodControl, podFromTemplate } from '../workload/pod-control.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
 import { claimCandidates, controlledBy, indexByController } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
+import { annotateWriter, Predecessors } from '../workload/predecessors.ts';
 import { slowStart } from '../workload/slow-start.ts';
 import { sameStatus } from '../workload/status-equal.ts';
 import { deleteSurplusFailedPods } from './failed-pods.ts';
+import { onlyWriterOf } from './only-writer.ts';
 import { podsToDelete } from './pod-ranking.ts';
-import { neverTwoDeploymentOf, runningPredecessorOf } from './predecessors.ts';
 import { type ReplicaKind, replicaSetKind, replicationControllerKind } from './replica-kind.ts';
 import { isInterimStatus, replicaStatus } from './replica-status.ts';
 
@@ -44,8 +46,8 @@ const burstReplicas = 500;
 const batchBytes = 2 ** 19;
 /** How long a saturated server may hold back an interim status. The next step of a rollout waits for available pods. */
 const interimStatusDelayMs = { availability: 1000, other: 3000 };
-/** A predecessor may belong to another set, and its node may fall silent. Neither queues the set that waits. */
-const predecessorCheckMs = 250;
+/** Another set's status does not queue the set that waits for it. */
+const rivalCheckMs = 100;
 
 export function startReplicaSetController(context: ControllerContext, workers: number): void {
   new ReplicaController(context, replicaSetKind, workers);
@@ -69,8 +71,7 @@ class ReplicaController<T extends KubernetesObject> {
   readonly #queue: WorkQueue;
   /** Keys whose last reconcile left the status to the next. */
   readonly #statusDeferred = new Set<string>();
-  /** By the owner's key, the UID of the predecessor that an event has named. */
-  readonly #awaited = new Map<string, string | undefined>();
+  readonly #predecessors: Predecessors;
 
   constructor(context: ControllerContext, kind: ReplicaKind<T>, workers: number) {
     this.#context = context;
@@ -80,7 +81,7 @@ class ReplicaController<T extends KubernetesObject> {
     this.#podControl = new PodControl(context, kind.resource);
     this.#brake = new PodBrake(context, { ownerResource: kind.resource, queue: () => this.#queue });
     this.#lookups = replacementLookups(context);
-    context.informer(nodes);
+    this.#predecessors = new Predecessors(context, kind.resource, () => this.#queue);
     this.#queue = context.reconciler(kind.resource.resource, workers, (key) => this.#reconcile(key));
     this.#owners = context.watch(kind.resource, {
       onAdd: (owner) => this.#queue.add(keyOf(owner)),
@@ -108,7 +109,7 @@ class ReplicaController<T extends KubernetesObject> {
     const owner = this.#owners.lister.get(key);
     if (owner === undefined) {
       this.#expectations.forget(key);
-      this.#awaited.delete(key);
+      this.#predecessors.forget(key);
       return;
     }
     if (this.#deletedNamespaces.postpone(this.#queue, key, owner.metadata?.namespace)) return;
@@ -161,6 +162,10 @@ class ReplicaController<T extends KubernetesObject> {
     if (missing > 0)
       return this.#create(key, owner, Math.min(this.#brake.admitCount(owner, replicas, missing), burstReplicas));
     if (missing < 0) return this.#delete(key, owner, staying, Math.min(-missing, burstReplicas));
+
+    const held = successorOf(owner) === undefined ? staying.find(isHeld) : undefined;
+    if (held !== undefined) return this.#release(key, owner, held);
+    this.#predecessors.forget(key);
     return undefined;
   }
 
@@ -171,38 +176,57 @@ class ReplicaController<T extends KubernetesObject> {
     return reason !== undefined && whyNotReplaceable(pod, this.#lookups, reason) === undefined;
   }
 
-  #neverTwoDeploymentOf(owner: T): Deployment | undefined {
-    const isReplicaSet = this.#kind.resource.kind === 'ReplicaSet';
-    return isReplicaSet ? neverTwoDeploymentOf(owner as KubernetesObject as ReplicaSet, this.#lookups) : undefined;
+  #onlyWriterOf(owner: T): string | undefined {
+    return onlyWriterOf(owner, this.#kind.replicas(owner), this.#kind.template(owner), this.#lookups);
   }
 
+  /** Whether the owner may not start a pod yet. A set that stands by never waits, because its pod is held. */
   #waitsForPredecessor(key: string, owner: T): boolean {
-    const deployment = this.#neverTwoDeploymentOf(owner);
-    const predecessor =
-      deployment && runningPredecessorOf(this.#context, owner as KubernetesObject as ReplicaSet, deployment);
-    if (predecessor === undefined) {
-      this.#awaited.delete(key);
-      return false;
-    }
+    const workload = this.#onlyWriterOf(owner);
+    if (workload === undefined || successorOf(owner) !== undefined) return false;
 
-    const { name, uid } = predecessor.metadata;
-    const message = `Waiting for pod ${name} to stop, because it writes to the same volume and the Deployment allows only one pod`;
-    if (this.#awaited.get(key) !== uid)
-      this.#context.event(this.#kind.resource, owner, 'Normal', waitingReason, message);
-    this.#awaited.set(key, uid);
-    this.#queue.addAfter(key, predecessorCheckMs);
-    return true;
+    const { uid = '', namespace } = owner.metadata ?? {};
+    const candidates = [
+      ...controlledBy(this.#pods, uid),
+      ...this.#relatedPods(owner),
+      ...this.#predecessors
+        .writersOf(namespace, workload)
+        .filter(({ spec }) => writeToSameVolume(spec, this.#kind.template(owner)?.spec)),
+    ].filter((pod) => {
+      // A pod that was relabelled has left its workload on purpose.
+      const controller = controllerOf(pod);
+      return isTerminating(pod) || (controller?.kind === this.#kind.resource.kind && controller.uid !== uid);
+    });
+    if (this.#predecessors.holdUp(owner, candidates)) return true;
+
+    // The cache may lack a pod that another set has just created or released.
+    const hasRival = this.#family(owner).some(
+      (set) =>
+        set.metadata?.uid !== uid &&
+        successorOf(set) === undefined &&
+        hasData(this.#kind.template(set)?.spec) &&
+        !isEmpty(set as KubernetesObject as ReplicaSet),
+    );
+    if (hasRival) this.#queue.addAfter(key, rivalCheckMs);
+    return hasRival;
+  }
+
+  /** Lets the successor start once it is alone. It has no room of its own, so it goes if pods are to run side by side. */
+  async #release(key: string, owner: T, held: Pod): Promise<unknown> {
+    if (this.#onlyWriterOf(owner) === undefined) return this.#delete(key, owner, [held], 1);
+    if (!this.#waitsForPredecessor(key, owner)) await this.#predecessors.release(held);
+    return undefined;
   }
 
   async #create(key: string, owner: T, count: number): Promise<unknown> {
     const template = this.#kind.template(owner);
     if (template === undefined) return undefined;
     this.#expectations.begin(key);
-    const startsAfter = this.#neverTwoDeploymentOf(owner)?.metadata.name;
+    // The Deployment may have changed since it told this set to stand by.
+    const workload = this.#onlyWriterOf(owner) ?? (successorOf(owner) && controllerOf(owner)?.name);
     const createPod = async (): Promise<void> => {
       const wanted = podFromTemplate(template, owner, this.#kind.resource);
-      if (startsAfter)
-        wanted.metadata.annotations = { ...wanted.metadata.annotations, [startsAfterAnnotation]: startsAfter };
+      if (workload) annotateWriter(wanted, workload, successorOf(owner));
       const pod = await this.#podControl.create(owner, wanted);
       this.#expectations.expectCreation(key, keyOf(pod));
     };

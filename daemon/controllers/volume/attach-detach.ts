@@ -6,6 +6,7 @@ import {
   ownershipProblem,
   volumeAttachmentName,
 } from '../../apimachinery/attached-volume.ts';
+import { isHeld } from '../../apimachinery/balsa/successors.ts';
 import { isConditionTrue, isNodeReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type {
   Node,
@@ -180,7 +181,8 @@ class AttachDetach {
   #wantedOn(nodeName: string): Map<string, WantedVolume> {
     const wanted = new Map<string, WantedVolume>();
     for (const pod of this.#pods.lister.byIndex('node', nodeName)) {
-      if (hasEnded(pod)) continue;
+      // A successor must not take the volume while its predecessor may need it again.
+      if (hasEnded(pod) || isHeld(pod)) continue;
       for (const source of pod.spec.volumes ?? []) {
         const volume = this.#boundVolume(pod, source);
         const csi = volume?.spec.csi;

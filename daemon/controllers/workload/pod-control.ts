@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { successorAnnotation } from '../../apimachinery/balsa/successors.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -14,6 +15,8 @@ const maxGenerateNameBase = 253 - 5;
 /** The pod a workload's template describes, owned by `owner`, named by the API. */
 export function podFromTemplate(template: PodTemplateSpec, owner: KubernetesObject, ownerResource: Resource): Pod {
   const { labels, annotations, finalizers } = template.metadata ?? {};
+  // Only a controller holds a pod. A template that was copied from a held pod must not.
+  const { [successorAnnotation]: _, ...ownAnnotations } = annotations ?? {};
   const { namespace, name = '' } = owner.metadata ?? {};
   return {
     apiVersion: 'v1',
@@ -22,7 +25,7 @@ export function podFromTemplate(template: PodTemplateSpec, owner: KubernetesObje
       ...(namespace === undefined ? {} : { namespace }),
       generateName: name.length + 1 > maxGenerateNameBase ? name : `${name}-`,
       labels: { ...labels },
-      ...(annotations === undefined ? {} : { annotations: { ...annotations } }),
+      ...(annotations === undefined ? {} : { annotations: ownAnnotations }),
       ...(finalizers === undefined ? {} : { finalizers: [...finalizers] }),
       ownerReferences: [makeControllerReference(ownerResource, owner)],
     },

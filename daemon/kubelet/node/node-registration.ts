@@ -278,10 +278,10 @@ export class NodeRegistration {
     const overrides = this.#options.settingOverrides?.();
     const room = await this.#options.room?.annotationFor(node);
     const drbd = await this.#options.drbd?.();
-    const report = JSON.stringify(components);
+    const report = JSON.stringify({ ...components, holdsSuccessors: true });
+    const reported = node.metadata.annotations?.[componentsAnnotation];
     const annotations = {
-      ...(components &&
-        node.metadata.annotations?.[componentsAnnotation] !== report && { [componentsAnnotation]: report }),
+      ...((components || reported === undefined) && reported !== report && { [componentsAnnotation]: report }),
       ...cloudAnnotationsPatch(this.#options.cloud, node)?.metadata.annotations,
       ...(node.metadata.annotations?.[settingOverridesAnnotation] !== overrides && {
         [settingOverridesAnnotation]: overrides ?? null,

@@ -5,6 +5,7 @@ import type { Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
 import type { Inspected, Launch } from '../diagnosis/container-runs.ts';
 import type { LimitsState } from '../diagnosis/limits/review.ts';
 import { PodDiagnoses } from '../diagnosis/pod-diagnoses.ts';
+import type { Image } from '../runtime.ts';
 import type { StartFailure } from '../status/container-status.ts';
 import { RecurringCrashes } from '../status/recurring-crashes.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
@@ -43,6 +44,8 @@ export interface PodState {
   /** The reading that the last step chose its actions from. */
   plannedFrom: PodRuntime;
   readonly failures: Map<string, StartFailure>;
+  /** By container name: the images of a held pod, until the container's first start. */
+  readonly pulledAhead: Map<string, Image>;
   readonly diagnoses: PodDiagnoses;
   readonly crashes: RecurringCrashes;
   /** The conditions `LowOnSpace`. */
@@ -85,6 +88,7 @@ export function newPodState(pod: Pod): PodState {
     runtime: emptyPodRuntime,
     plannedFrom: emptyPodRuntime,
     failures: new Map(),
+    pulledAhead: new Map(),
     diagnoses: new PodDiagnoses(pod),
     crashes: new RecurringCrashes(pod),
     lowOnSpace: pod.status?.conditions?.filter(isLowOnSpace) ?? [],

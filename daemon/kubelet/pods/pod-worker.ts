@@ -12,7 +12,9 @@
 // acts on them, and a step that fails is repeated. So the daemon can be killed at any point, and
 // the next kubelet goes on from what it finds. Events only wake the loop, and a lost event only
 // delays a step.
+
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { isHeld, takeTurns } from '../../apimachinery/balsa/successors.ts';
 import { isConditionTrue, isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
@@ -37,6 +39,7 @@ import { hasFinished, hasStates, isRunning, readPodRuntime } from './pod-runtime
 import { newPodState, type PodState, podVersion, type Verdict } from './pod-state.ts';
 import { waitForPredecessors } from './predecessors.ts';
 import { podsToPreempt } from './preemption.ts';
+import { prepareSuccessor } from './prepare-successor.ts';
 import { pressureRefusal } from './pressure-admission.ts';
 import { reportStatus } from './report.ts';
 import { resizeMessage } from './resize-events.ts';
@@ -56,7 +59,7 @@ export class PodWorker {
   readonly state: PodState;
   readonly #context: KubeletContext;
   readonly #otherStates: () => readonly PodState[];
-  readonly #others = (): Pod[] => this.#otherStates().map(({ pod }) => pod);
+  readonly #others = (): Pod[] => this.#otherStates().flatMap(({ pod }) => (takeTurns(pod, this.state.pod) ? [] : pod));
   readonly #stoppingPods: () => readonly Pod[] | undefined;
   readonly #preempt: (pods: readonly Pod[]) => Promise<void>;
   readonly #onGone: () => void;
@@ -72,6 +75,8 @@ export class PodWorker {
   #wakeUp: () => void = () => {};
   readonly #seenAt = performance.now();
   #starting: boolean;
+  /** The pod was admitted in its predecessor's place, and is checked again when it is released. */
+  #wasHeld = false;
   /** The grace period of the latest attempt to stop the containers. */
   #grace: GracePeriod | undefined;
   #maxGraceSeconds = Number.POSITIVE_INFINITY;
@@ -280,7 +285,11 @@ export class PodWorker {
   async #sync(): Promise<number> {
     const { state } = this;
     if (!this.#shallEnd()) this.#checkDeadline();
-    if (!this.#shallEnd() && !state.admitted) await this.#admit();
+    if (!this.#shallEnd() && !state.admitted && isHeld(state.pod)) return this.#hold();
+    if (!this.#shallEnd() && !state.admitted) {
+      state.failures.clear();
+      await this.#admit();
+    }
     if (this.#starting)
       await waitForPredecessors(this.#context, state, this.#stoppingPods, () => this.#stopped || this.#shallEnd());
     if (this.#shallEnd()) {
@@ -300,6 +309,19 @@ export class PodWorker {
     const resizeMs =
       state.pendingResize?.reason === 'Deferred' || state.resizeError !== undefined ? resizeRetryMs : resyncMs;
     return Math.min(retryMs ?? resyncMs, resizeMs, this.#untilDeadline() ?? resyncMs);
+  }
+
+  /** A held pod takes no room on the node, so it does not count as admitted. */
+  async #hold(): Promise<number> {
+    if (!this.#wasHeld) {
+      await this.#admit().finally(() => {
+        this.state.admitted = false;
+      });
+      this.#wasHeld = true;
+      return 0;
+    }
+    await prepareSuccessor(this.#context, this.state);
+    return resyncMs;
   }
 
   /** Gives the pod the resources it asks for, if the node has them. */
@@ -334,7 +356,7 @@ export class PodWorker {
    */
   async #admit(): Promise<void> {
     const { state } = this;
-    const runs = state.pod.status?.containerStatuses !== undefined || isPodTerminal(state.pod);
+    const runs = (state.pod.status?.containerStatuses !== undefined && !this.#wasHeld) || isPodTerminal(state.pod);
     const unsupported = runs ? undefined : await unsupportedGroupsPolicy(this.#context, state.pod);
     const others = this.#others();
     const shortages = runs ? [] : shortagesFor(state.pod, others, this.#context.allocatable());

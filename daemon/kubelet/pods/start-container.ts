@@ -20,7 +20,7 @@ import type { Launch } from '../diagnosis/container-runs.ts';
 import { diagnosed, diagnosisIn } from '../diagnosis/diagnosed-error.ts';
 import { waitFor } from '../events.ts';
 import { architectureWarning } from '../images/image-advice.ts';
-import { type EnsuredImage, ImageError } from '../images/image-manager.ts';
+import { type EnsuredImage, ImageError, type PullOptions } from '../images/image-manager.ts';
 import { linkContainerLog, runOfLog } from '../pod-logs.ts';
 import type { ContainerConfig, PodSandboxConfig } from '../runtime.ts';
 import { withNamespaceLevel } from '../security-modules/selinux-level.ts';
@@ -63,6 +63,8 @@ export interface StartRequest {
   readonly signal: AbortSignal;
   readonly pod: Pod;
   readonly container: Container;
+  /** The image was pulled while the predecessor served, so the pause between the two does not depend on a registry. */
+  readonly isPulledAhead?: boolean;
   readonly runtime: PodRuntime;
   readonly sandboxId: string;
   readonly sandbox: PodSandboxConfig;
@@ -147,6 +149,22 @@ async function buildConfig(
   });
 }
 
+/** Rejects with a StartError. */
+export async function ensureImage(
+  { images, events }: KubeletContext,
+  pod: Pod,
+  container: Container,
+  options: PullOptions,
+): Promise<EnsuredImage> {
+  try {
+    return await images.ensure(pod, container, options);
+  } catch (error) {
+    if (!(error instanceof ImageError)) throw error;
+    events.container(pod, container, 'Warning', 'Failed', `Error: ${error.reason}`);
+    throw new StartError(error.reason, error.message, { retryMs: error.retryMs, cause: error });
+  }
+}
+
 /**
  * Pulls the image if need be, creates the container, starts it and runs its postStart hook, with the events of each step.
  * Rejects with a StartError.
@@ -157,14 +175,9 @@ export async function startContainer(context: KubeletContext, request: StartRequ
   const fail = (reason: string, message: string, options: StartErrorOptions): StartError =>
     startFailure(context, request, reason, message, options);
 
-  let image: EnsuredImage;
-  try {
-    image = await context.images.ensure(pod, container, { sandbox, signal: request.signal });
-  } catch (error) {
-    if (!(error instanceof ImageError)) throw error;
-    events.container(pod, container, 'Warning', 'Failed', `Error: ${error.reason}`);
-    throw new StartError(error.reason, error.message, { retryMs: error.retryMs, cause: error });
-  }
+  const skipsPull = request.isPulledAhead && container.imagePullPolicy === 'Always';
+  const wanted = skipsPull ? { ...container, imagePullPolicy: 'IfNotPresent' as const } : container;
+  const image = await ensureImage(context, pod, wanted, { sandbox, signal: request.signal });
   await reportArchitecture(context, request, image);
 
   const current = newestContainer(request.runtime, container.name);

@@ -3,7 +3,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { k3sRuntimeClasses } from '../../apimachinery/balsa/k3s-runtimes.ts';
 import { type Diagnosis, startedAfterMs } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { formatDuration } from '../../apimachinery/duration.ts';
-import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Container, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { runtimeclasses } from '../../apimachinery/types/resources.ts';
 import { longWaitMs, waitingReason } from '../../client/wait-events.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -92,25 +92,27 @@ async function setUpFailure(
   return new SyncError(message);
 }
 
-/** With `force`, even volumes that were checked a moment ago are set up again. */
-async function setUpVolumes(
+/** Sets up the volumes that containers use, or only the `wanted` ones. Rejects with a SyncError. */
+export async function mountVolumes(
   context: KubeletContext,
   state: PodState,
-  force = false,
+  wanted: (volume: Volume) => boolean = () => true,
 ): Promise<ReadonlyMap<string, MountedVolume>> {
   const { pod } = state;
-  const fresh = !force && performance.now() - state.volumesAt < volumeRefreshMs && state.volumesFor === podVersion(pod);
-  if (state.volumes !== undefined && fresh) return state.volumes;
   const facts = {
     podIps: podIpsOf(context, pod, state.runtime),
     hostIps: context.hostIps,
     nodeAllocatable: context.allocatable(),
   };
-  // Before the reads: a change that comes during them resets it.
-  state.volumesAt = performance.now();
+  const volumes = (withUsedVolumes(pod).spec.volumes ?? []).filter(wanted);
   try {
     const hasSandbox = readySandbox(state.runtime) !== undefined;
-    state.volumes = await context.volumes.setUp(withUsedVolumes(pod), facts, state.ending.signal, hasSandbox);
+    return await context.volumes.setUp(
+      { ...pod, spec: { ...pod.spec, volumes } },
+      facts,
+      state.ending.signal,
+      hasSandbox,
+    );
   } catch (error) {
     state.volumesAt = Number.NEGATIVE_INFINITY;
     state.ending.signal.throwIfAborted();
@@ -123,6 +125,20 @@ async function setUpVolumes(
     const message = errorMessage(error) + unmappedIdAdvice(pod);
     throw await setUpFailure(context, state, 'FailedMount', message, diagnoseVolume(pod, error));
   }
+}
+
+/** With `force`, even volumes that were checked a moment ago are set up again. */
+async function setUpVolumes(
+  context: KubeletContext,
+  state: PodState,
+  force = false,
+): Promise<ReadonlyMap<string, MountedVolume>> {
+  const { pod } = state;
+  const fresh = !force && performance.now() - state.volumesAt < volumeRefreshMs && state.volumesFor === podVersion(pod);
+  if (state.volumes !== undefined && fresh) return state.volumes;
+  // Before the reads: a change that comes during them resets it.
+  state.volumesAt = performance.now();
+  state.volumes = await mountVolumes(context, state);
   if (readySandbox(state.runtime) !== undefined) state.diagnoses.clear('SetUpFailed');
   state.volumesPending = undefined;
   state.volumesFor = podVersion(pod);
@@ -348,6 +364,7 @@ async function startAll(
       const launch = await startContainer(context, {
         pod: state.pod,
         container,
+        isPulledAhead: state.pulledAhead.delete(container.name),
         runtime: state.runtime,
         sandboxId,
         sandbox,

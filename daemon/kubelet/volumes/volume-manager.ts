@@ -1,3 +1,4 @@
+import { isHeld } from '../../apimachinery/balsa/successors.ts';
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
@@ -232,7 +233,8 @@ export function createVolumeManager(
         }),
       );
       const mounted = requireAllMounted(volumes, results);
-      mountedPods.add(uidOf(pod));
+      // A held pod has only some of its volumes yet.
+      if (!isHeld(pod)) mountedPods.add(uidOf(pod));
       return mounted;
     },
     async usage() {

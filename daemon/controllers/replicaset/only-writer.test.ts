@@ -1,5 +1,6 @@
 import t from 'tap';
-import { deployments, pods } from '../../apimachinery/types/resources.ts';
+import { workload } from '../../apimachinery/testing/objects.ts';
+import { deployments, pods, replicasets } from '../../apimachinery/types/resources.ts';
 import { objectKey } from '../object-key.ts';
 import { ThreeNodes, writesToShare } from '../replacement/testing/three-nodes.ts';
 
@@ -22,7 +23,7 @@ const end = (cluster: ThreeNodes, pod) =>
     { type: 'merge', subresource: 'status' },
   );
 
-for (const [name, spec] of Object.entries({ Recreate: recreate, 'maxSurge: 0': noSurge }))
+for (const [name, spec] of Object.entries({ 'the default strategy': {}, Recreate: recreate, 'maxSurge: 0': noSurge }))
   t.test(`with ${name}, a deleted writer is replaced once it has stopped`, async (t) => {
     const cluster = await ThreeNodes.start(t, { fastFailover: false });
     await cluster.deploy('a', spec, writesToShare);
@@ -37,30 +38,51 @@ for (const [name, spec] of Object.entries({ Recreate: recreate, 'maxSurge: 0': n
     t.equal((await cluster.podOn(undefined)).metadata.annotations?.[startsAfter], 'web');
   });
 
-t.test('a rollout with maxSurge: 0 waits for the pod of the old set', async (t) => {
+t.test('a predecessor on a silent node is replaced only on proof, and the owner is told', async (t) => {
   const cluster = await ThreeNodes.start(t);
-  await cluster.deploy('a', noSurge, { ...writesToShare, terminationGracePeriodSeconds: 30 });
-  const old = await cluster.podOn('a');
-  const template = { metadata: { annotations: { restarted: 'now' } } };
-  await cluster.client.patch(deployments, web, { spec: { template } }, { type: 'merge' });
-  await cluster.pass(10);
+  await cluster.deploy('a', recreate, writesToShare);
+  await cluster.judge('a', 'MachineUnreachable');
+  const old = await deleteOnA(cluster);
+  await cluster.pass(420);
+  t.equal(await cluster.layout(), '');
+  t.match((await cluster.eventTexts()).join('\n'), /silent node a.*kubectl taint node a \S+out-of-service/);
+
+  await cluster.client.delete(pods, objectKey(old), { gracePeriodSeconds: 0 });
+  t.equal(await cluster.layout(), 'pending');
+});
+
+t.test('a ReplicaSet without a Deployment waits too', async (t) => {
+  const cluster = await ThreeNodes.start(t);
+  await cluster.client.create(replicasets, workload('web', { replicas: 1 }, writesToShare));
+  await cluster.advance(1);
+  await cluster.place('a');
+  const old = await deleteOnA(cluster);
   t.equal(await cluster.layout(), '');
   await end(cluster, old);
   t.equal(await cluster.layout(), 'pending');
 });
 
-t.test("a predecessor on a node that stays silent does not outlast Kubernetes' rules", async (t) => {
+t.test('a Deployment that was deleted and created again waits for the pod of the last one', async (t) => {
   const cluster = await ThreeNodes.start(t);
-  await cluster.deploy('a', recreate, writesToShare);
-  await cluster.judge('a', 'MachineUnreachable');
-  await deleteOnA(cluster);
+  await cluster.deploy('a', {}, writesToShare);
+  const old = await deleteOnA(cluster);
+  await cluster.client.delete(deployments, web);
+  for (const set of await cluster.all(replicasets)) await cluster.client.delete(replicasets, objectKey(set));
+  await cluster.client.create(deployments, workload('web', { replicas: 1 }, writesToShare));
   t.equal(await cluster.layout(), '');
-  await cluster.pass(60);
+  await end(cluster, old);
   t.equal(await cluster.layout(), 'pending');
 });
 
+const mounting = (hostPath: object, readOnly = false) => ({
+  volumes: [{ name: 'data', hostPath }],
+  container: { volumeMounts: [{ name: 'data', mountPath: '/data', readOnly }] },
+});
+
 for (const [name, places, spec, fields, layout] of [
-  ['the default strategy', 'a', {}, writesToShare, 'pending'],
+  ['a socket', 'a', {}, mounting({ path: '/var/run/docker.sock' }), 'pending'],
+  ['a device', 'a', {}, mounting({ path: '/dev/ttyUSB0' }), 'pending'],
+  ['a read-only mount', 'a', {}, mounting({ path: '/srv/films' }, true), 'pending'],
   ['no volume', 'a', recreate, {}, 'pending'],
   ['two replicas', 'ab', noSurge, writesToShare, 'b pending'],
 ] as const)
