@@ -29,7 +29,6 @@ async function openRedis(connection: Connection): Promise<Session> {
   };
 }
 
-/** Its Deployment has the default strategy, as many in public repositories do. */
 export const redis: Application = {
   name: 'redis',
   image: {
@@ -38,7 +37,7 @@ export const redis: Application = {
     entrypoint: `exec redis-server --dir /data --appendonly yes --appendfsync always --protected-mode no \\
       --syslog-ident "${writerName}"`,
   },
-  kind: 'Deployment',
+  kind: 'StatefulSet',
   storage: 'claim',
   pod: { ...asNobody, container: probesOf({ exec: { command: ['redis-cli', 'ping'] } }) },
   service: { port: 6379, exposedBy: 'node port', open: openRedis },

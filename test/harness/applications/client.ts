@@ -23,6 +23,8 @@ export interface Habits {
 export class Client {
   readonly writes: Write[] = [];
   readonly failures: Failure[] = [];
+  /** A paused client begins no write. */
+  isPaused = false;
   readonly #service: Service;
   readonly #addresses: () => readonly Address[];
   readonly #habits: Habits;
@@ -44,6 +46,11 @@ export class Client {
   /** Resolves after `stop`. */
   async run(): Promise<void> {
     while (!this.#isStopped) {
+      if (this.isPaused) {
+        await delay(this.#habits.pauseMs);
+        continue;
+      }
+
       const connection = this.#connect();
       this.#connection = connection;
       try {
@@ -61,7 +68,7 @@ export class Client {
     const session = await connection.within(answerLimitMs, () => this.#service.open(connection));
     if (!this.#habits.keepsConnection) return connection.within(answerLimitMs, () => this.#write(session));
 
-    while (!this.#isStopped) {
+    while (!this.#isStopped && !this.isPaused) {
       await this.#write(session);
       // Often enough to catch two pods that overlap for only a moment.
       await delay(this.#habits.pauseMs / 5);

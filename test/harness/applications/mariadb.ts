@@ -1,4 +1,4 @@
-import { type Application, asNobody, probesOf, recreate, type Session, writerName } from './application.ts';
+import { type Application, asNobody, probesOf, type Session, writerName } from './application.ts';
 import type { Connection } from './connection.ts';
 
 const entrypoint = `if ! test -e /data/mysql; then
@@ -60,6 +60,7 @@ async function open(connection: Connection): Promise<Session> {
   };
 }
 
+/** Its Deployment names no strategy, as many in public repositories do. */
 export const mariadb: Application = {
   name: 'mariadb',
   image: {
@@ -71,7 +72,6 @@ export const mariadb: Application = {
     entrypoint,
   },
   kind: 'Deployment',
-  spec: recreate,
   storage: 'claim',
   config: { 'init.sql': setUp },
   pod: {

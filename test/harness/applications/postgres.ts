@@ -69,10 +69,11 @@ async function open(connection: Connection): Promise<Session> {
   };
 }
 
+/** Its Deployment names no strategy, as many in public repositories do. */
 export const postgres: Application = {
   name: 'postgres',
   image,
-  kind: 'StatefulSet',
+  kind: 'Deployment',
   storage: 'claim',
   pod: { ...asNobody, container: probesOf({ exec: { command: ['pg_isready', '-h', '127.0.0.1', '-U', 'postgres'] } }) },
   service: { port: 5432, exposedBy: 'node port', open },

@@ -18,6 +18,7 @@ const backupPort = 8000;
 export class Balsa implements Cluster {
   readonly site: YearSite;
   readonly hasIngressProxy = true;
+  readonly keepsOneWriter = true;
   readonly addOns = [];
   readonly inbox = new Inbox();
   readonly #scope: Scope;
@@ -88,11 +89,8 @@ export class Balsa implements Cluster {
   async upgrade(): Promise<void> {
     const directory = join(this.site.share, 'current');
     makeNextRelease(directory);
-    const isFromEarlier = this.#release === 'earlier';
-    if (isFromEarlier) await this.balsactl('config set fast-failover=false');
     await this.balsactl(`upgrade ${directory}/balsa.tar.gz`);
     this.#release = 'current';
-    if (isFromEarlier) await this.balsactl('config set fast-failover=true');
   }
 
   /** Follows "Recover from a loss" after `dead` has been lost for good, and `successor` has been booted in its place. */
@@ -122,6 +120,12 @@ export class Balsa implements Cluster {
       );
     await this.balsactl(`node remove ${dead.name}`);
     if (isServer) await this.join(successor);
+  }
+
+  /** Returns the names of the trash's entries from a namespace. */
+  async trashOf(namespace: string): Promise<string[]> {
+    const entries: { id: string }[] = JSON.parse(await this.balsactl(`volume trash -n ${namespace} -o json`));
+    return entries.map(({ id }) => id);
   }
 
   drain(host: Host): Promise<string> {

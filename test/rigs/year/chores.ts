@@ -1,56 +1,16 @@
 // The chores, and their order for a seed. Each uses only kubectl, the guide's commands, and the plugs of the machines.
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
-import type { Application } from '../../harness/applications/application.ts';
-import { imageName, pushImage } from '../../harness/applications/registry.ts';
+import { pushImage } from '../../harness/applications/registry.ts';
 import { dropPackets } from '../failover/network-faults.ts';
 import type { Random } from '../simulation/random.ts';
-import type { Balsa } from './balsa.ts';
-import type { Expectations } from './judge.ts';
+import type { Chore, Draw, Setting } from './chore.ts';
+import { deleteClaim, deleteNamespace, mistypeTag, restoreWrongBackup, uninstallRelease } from './mistakes.ts';
 import type { Host } from './site.ts';
-import { applications, type Stack } from './stack.ts';
+import type { Stack } from './stack.ts';
+import { awaitRollout, drawTag, running, setImage, withClaims, workloadOf } from './workloads.ts';
 
-interface Common extends Expectations {
-  readonly title: string;
-  /** The place of the only host that it affects. */
-  readonly hostIndex?: number;
-  /** Runs once, before the chore begins on either system. */
-  prepare?(): Promise<void>;
-}
-
-/** Its result excuses lost writes: those of the applications that were acknowledged since a backup began. */
-export type Rollback = { readonly applications: readonly string[]; readonly since: number };
-
-export type Chore = Common &
-  (
-    | { run(stack: Stack): Promise<unknown> }
-    /** Kubernetes has no such chore. */
-    | { runOnBalsa(stack: Stack<Balsa>): Promise<Rollback | undefined> }
-  );
-
-export interface Setting {
-  readonly hostCount: number;
-  readonly serverCount: number;
-  readonly hasOwnKernels: boolean;
-  /** Whether the cluster begins on the last release. */
-  readonly beginsWithUpgrade: boolean;
-  /** The short form fills no disk so far that pods are evicted, because the recovery takes ten minutes. */
-  readonly isShort?: boolean;
-}
-
-type Draw = (random: Random, setting: Setting) => Chore;
-
-const running = applications.filter(({ kind }) => kind !== 'CronJob');
 const scalable = running.filter(({ kind }) => kind !== 'DaemonSet');
-/** A rolling update would run two pods with the data or the host port, on Kubernetes too. */
-const updatable = running.filter(({ kind, spec, storage }) => kind !== 'Deployment' || spec || !storage);
-
-const workloadOf = ({ kind, name }: Application): string => `${kind.toLowerCase()}/${name} --namespace=${name}`;
-const awaitRollout = ({ site }: Stack, application: Application) =>
-  site.kubectl(`rollout status ${workloadOf(application)} --timeout=12m`);
-const setImage = ({ site }: Stack, application: Application, tag: string) =>
-  site.kubectl(`set image ${workloadOf(application)} *=${imageName(application.image, tag)}`);
-const drawTag = (random: Random): string => `2.${random.below(1_000_000)}`;
 
 const deletePod: Draw = (random) => {
   const { name } = random.pick(running);
@@ -64,7 +24,7 @@ const deletePod: Draw = (random) => {
 };
 
 const restart: Draw = (random) => {
-  const application = random.pick(updatable);
+  const application = random.pick(running);
   return {
     title: `restart ${application.name}`,
     async run(stack) {
@@ -75,7 +35,7 @@ const restart: Draw = (random) => {
 };
 
 const newImage: Draw = (random) => {
-  const [application, tag] = [random.pick(updatable), drawTag(random)];
+  const [application, tag] = [random.pick(running), drawTag(random)];
   return {
     title: `a new image for ${application.name}`,
     prepare: () => pushImage(application.image, tag),
@@ -87,7 +47,7 @@ const newImage: Draw = (random) => {
 };
 
 const badRelease: Draw = (random) => {
-  const [application, tag] = [random.pick(updatable), drawTag(random)];
+  const [application, tag] = [random.pick(running), drawTag(random)];
   const { name, image, kind } = application;
   const isMissing = random.chance(0.5);
   const seconds = random.pick([20, 40, 190]);
@@ -226,8 +186,6 @@ const nightlyBackup: Draw = () => ({
   runOnBalsa: ({ cluster }) => cluster.balsactl('volume backup --all').then(() => undefined),
 });
 
-const withClaims = running.filter(({ storage }) => storage === 'claim');
-
 const restore: Draw = (random) => {
   const { name } = random.pick(withClaims);
   return {
@@ -291,6 +249,11 @@ const weights: readonly (readonly [Draw, number])[] = [
   [upgrade, 1],
   [restore, 2],
   [replaceMachine, 1],
+  [mistypeTag, 2],
+  [deleteClaim, 1],
+  [deleteNamespace, 1],
+  [uninstallRelease, 1],
+  [restoreWrongBackup, 1],
 ];
 
 function shuffled<T>(random: Random, items: readonly T[]): T[] {

@@ -6,6 +6,8 @@ export interface Cluster {
   readonly site: YearSite;
   /** Whether Ingresses work without Traefik. */
   readonly hasIngressProxy: boolean;
+  /** Whether a Deployment that names no strategy can be rolled out without running twice with its data. */
+  readonly keepsOneWriter: boolean;
   /** Applications that are parts of the cluster itself. */
   readonly addOns: readonly Application[];
   install(): Promise<void>;

@@ -1,7 +1,15 @@
 import t from 'tap';
 import { Random } from '../simulation/random.ts';
 import { drawChores } from './chores.ts';
-import { compare, type Expectations, judgeDisturbance, judgeMessages, type Message, type Outcome } from './judge.ts';
+import {
+  compare,
+  type Expectations,
+  excusesLoss,
+  judgeDisturbance,
+  judgeMessages,
+  type Message,
+  type Outcome,
+} from './judge.ts';
 
 const outcome = (fields: Partial<Outcome> = {}): Outcome => ({
   application: 'blog',
@@ -51,6 +59,19 @@ t.test('each result that is worse than on Kubernetes is a finding', async (t) =>
   t.match(compare(drop, disturbed, outcome(), false), [/was restarted/, /connection to blog broke/]);
   t.same(compare(drop, disturbed, outcome(), true), [], 'a replicated volume fails over');
   t.same(compare(drop, disturbed, outcome({ wasExposed: false }), false), [], 'Kubernetes had it on another node');
+});
+
+t.test('a restore excuses only later writes, and a mistake only those that were read from the trash', async (t) => {
+  const write = (id: string, acknowledgedAt: number) => ({ id, sentAt: acknowledgedAt, acknowledgedAt });
+  const restore = { applications: ['postgres'], since: 100 };
+  t.ok(excusesLoss(restore, ['blog', 'postgres'], write('late', 100)));
+  t.notOk(excusesLoss(restore, ['blog', 'postgres'], write('early', 99)));
+  t.notOk(excusesLoss(restore, ['wiki'], write('late', 100)));
+
+  const mistake = { ...restore, foundInTrash: new Set(['early', 'late']) };
+  t.ok(excusesLoss(mistake, ['postgres'], write('late', 100)));
+  t.notOk(excusesLoss(mistake, ['postgres'], write('gone', 100)));
+  t.notOk(excusesLoss(mistake, ['postgres'], write('early', 99)), 'the way back must bring it to the claim');
 });
 
 t.test('a seed repeats its chores, which begin with the upgrade and span a year', async (t) => {

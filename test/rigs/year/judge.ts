@@ -1,5 +1,5 @@
-// The rules by which a chore gives findings, beside those of the applications' writes. They are pure.
-import { seconds } from '../../harness/applications/writes.ts';
+// The rules by which a chore gives findings. They are pure.
+import { seconds, type Write } from '../../harness/applications/writes.ts';
 
 /** What a chore may do. By default it is harmless, so it may send no message. */
 export interface Expectations {
@@ -12,6 +12,21 @@ export interface Expectations {
   readonly goesUnnoticed?: boolean;
   /** For how long the network is broken. */
   readonly dropMs?: number;
+}
+
+/** A chore has replaced the files of these applications on purpose, or their disk has died. */
+export interface Rollback {
+  readonly applications: readonly string[];
+  /** Writes that were acknowledged before then must all be there. */
+  readonly since: number;
+  /** After a mistake, a later write may be missing only if it was read from the trash. These are the IDs read there. */
+  readonly foundInTrash?: ReadonlySet<string>;
+}
+
+/** `parts`: the application that acknowledged the write, and those that it needs. */
+export function excusesLoss(rollback: Rollback, parts: readonly string[], { id, acknowledgedAt }: Write): boolean {
+  const isRolledBack = parts.some((name) => rollback.applications.includes(name)) && acknowledgedAt >= rollback.since;
+  return isRolledBack && (rollback.foundInTrash?.has(id) ?? true);
 }
 
 export interface Problem {

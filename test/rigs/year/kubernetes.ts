@@ -157,6 +157,7 @@ function filesOf(host: Host, { hosts, servers }: YearSite): Record<string, strin
 export class Kubernetes implements Cluster {
   readonly site: YearSite;
   readonly hasIngressProxy = false;
+  readonly keepsOneWriter = false;
   readonly addOns = [coredns];
 
   constructor(site: YearSite) {

@@ -1,6 +1,6 @@
 // An application's objects, as public repositories write them: no annotation, toleration or resources.
 import { podSpec } from '../../../daemon/apimachinery/testing/objects.ts';
-import type { Application } from '../../harness/applications/application.ts';
+import { type Application, recreate } from '../../harness/applications/application.ts';
 import { imageName } from '../../harness/applications/registry.ts';
 import { hostNameOf } from '../../harness/applications/web.ts';
 
@@ -13,10 +13,19 @@ export interface Surroundings {
   readonly home: string;
   readonly nodePort: number;
   readonly isBehindTraefik: boolean;
+  readonly keepsOneWriter: boolean;
   readonly certificate: { readonly cert: string; readonly key: string };
 }
 
-function workloadOf({ name, image, kind, spec, storage, config, pod }: Application): object {
+const namesNoStrategy = ({ kind, spec = {} }: Application): boolean => kind === 'Deployment' && !('strategy' in spec);
+
+function workloadOf(application: Application, { keepsOneWriter }: Surroundings): object {
+  const { name, image, kind, storage, config, pod } = application;
+  // Kubernetes would destroy its databases in their first rollout, and could then measure no later chore. So it gets the
+  // strategy that a careful owner writes.
+  const needsRecreate = !keepsOneWriter && storage !== undefined && namesNoStrategy(application);
+  const spec = { ...application.spec, ...(needsRecreate && recreate) };
+
   const hasClaim = storage?.endsWith('claim');
   const volumes = [
     ...(hasClaim ? [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] : []),
@@ -80,15 +89,21 @@ export const nfsVolume = ({ name }: Application, server: string, path: string): 
   },
 });
 
+export const namespaceOf = ({ name }: Application): object => ({
+  apiVersion: 'v1',
+  kind: 'Namespace',
+  metadata: { name },
+});
+
+/** Returns what a chart of the application has. */
 export function objectsOf(application: Application, surroundings: Surroundings): object[] {
   const { name, storage, config, moreObjects = [] } = application;
   const named = [
     ...(config ? [{ apiVersion: 'v1', kind: 'ConfigMap', data: config }] : []),
     ...serviceObjects(application, surroundings),
-    workloadOf(application),
+    workloadOf(application, surroundings),
   ];
   return [
-    { apiVersion: 'v1', kind: 'Namespace', metadata: { name } },
     ...moreObjects,
     ...(storage?.endsWith('claim') ? [claimOf(application, surroundings)] : []),
     ...named.map((object) => ({ ...object, metadata: { name, namespace: name } })),

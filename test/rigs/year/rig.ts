@@ -1,7 +1,9 @@
 // Lives like a user. Thirteen applications run on machines with systemd, and clients outside record each acknowledged
 // write. The seed draws the chores. Kubernetes' own programs get the same stack, and each chore that they have at the
 // same time. The cluster begins on the last release, with backups and notifications on. These are findings:
-// - an acknowledged write is lost, unless it came after the backup that was restored;
+// - an acknowledged write cannot be had back, also where Kubernetes loses it too. The only excuse is that it came after
+//   a backup that was restored on purpose;
+// - an upgrade, a backup or a mistyped tag disturbs an application;
 // - data has two writers;
 // - a command fails, or an application, a pod or `balsactl status` does not recover;
 // - a harmless chore sends a message, or an outage of over three minutes does not send exactly one;
@@ -11,7 +13,8 @@
 // By default the machines share this machine's kernel and clock. Each has a disk that loses unsynced data in a power
 // cut. Their NFS client is libnfs through FUSE, which acts like the options noac and nolock. Only machines with their
 // own kernels have the kernel's NFS client, replicated volumes and the calendar, whose clocks jump.
-// Kubernetes always has this machine's kernel and local volumes. The NAS and the registry never fail.
+// Kubernetes always has this machine's kernel and local volumes. Its Deployments with data name the strategy
+// `Recreate`, without which it would not live through the year. The NAS and the registry never fail.
 //
 // Two programs do not have their defaults, under which they would lose acknowledged writes by design: Redis syncs each
 // write, and Mosquitto's queue has no limit.

@@ -2,10 +2,12 @@
 
 import { appendFileSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stringify } from 'yaml';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { mountHelper, nfsClientProgram } from '../../harness/applications/nas.ts';
 import { registryName, registryPort } from '../../harness/applications/registry.ts';
 import { runCommand, sh } from '../../harness/commands.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { prepareSystemdHost, SystemdHost } from '../../harness/machines/systemd-host.ts';
 import { SystemdMachine, systemdImage } from '../../harness/machines/systemd-machine.ts';
 import { umlKernel } from '../../harness/machines/uml-kernel.ts';
@@ -28,6 +30,7 @@ const umlImage = () => systemdImage(['drbd-utils', 'xfsprogs', 'socat', 'python3
 export function fetchHosts(hasOwnKernels: boolean): void {
   prepareSystemdHost('bookworm', packages);
   programPath('kubectl');
+  fetched.helm();
   if (!hasOwnKernels) return;
   umlKernel();
   umlImage();
@@ -155,6 +158,25 @@ export class YearSite extends MachineSite {
     const { code, stdout, stderr } = await runCommand(programPath('kubectl'), args, { input, timeout, env });
     if (code !== 0) throw new Error(`kubectl ${command}: ${stdout}${stderr}`.trimEnd());
     return stdout;
+  }
+
+  /** No word of `command` may contain a space. */
+  async helm(command: string): Promise<string> {
+    this.note(`helm ${command}`);
+    const args = [`--kubeconfig=${this.#kubeconfig}`, ...command.split(' ')];
+    const options = { timeout: 900_000, env: { HOME: join(this.share, 'helm') } };
+    const { code, stdout, stderr } = await runCommand(join(fetched.helm(), 'helm'), args, options);
+    if (code !== 0) throw new Error(`helm ${command}: ${stdout}${stderr}`.trimEnd());
+    return stdout;
+  }
+
+  /** Installs the objects as a Helm release, in the namespace of its name. */
+  installChart(name: string, objects: readonly object[]): Promise<string> {
+    const chart = join(this.share, 'charts', name);
+    mkdirSync(join(chart, 'templates'), { recursive: true });
+    writeFileSync(join(chart, 'Chart.yaml'), stringify({ apiVersion: 'v2', name, version: '1.0.0' }));
+    writeFileSync(join(chart, 'templates/all.yaml'), objects.map((object) => stringify(object)).join('---\n'));
+    return this.helm(`install ${name} ${chart} --namespace=${name}`);
   }
 
   apply(objects: readonly object[]): Promise<string> {

@@ -17,13 +17,16 @@ import type { Write } from '../../harness/applications/writes.ts';
 import { sh } from '../../harness/commands.ts';
 import type { Random } from '../simulation/random.ts';
 import type { Cluster } from './cluster.ts';
-import { nfsVolume, objectsOf } from './manifests.ts';
+import { namespaceOf, nfsVolume, objectsOf } from './manifests.ts';
 import type { YearSite } from './site.ts';
 
 export const applications: readonly Application[] = [
   ...[postgres, mariadb, redis, sqlite, mosquitto, memcached],
   ...[wiki, blog, homepage, prometheus, exporter, dump, traefik],
 ];
+
+/** Helm installs these, and kubectl the others. */
+export const helmReleases: readonly Application[] = [postgres, redis, wiki];
 
 /** Longer than Kubernetes keeps a node tainted after disk pressure, with a container's longest back-off. */
 const patienceMs = 720_000;
@@ -91,6 +94,7 @@ export class Stack<Kind extends Cluster = Cluster> {
   async deploy(random: Random): Promise<void> {
     const { site, cluster } = this;
     const objects: object[] = [];
+    const charts = new Map<string, object[]>();
     for (const application of this.applications) {
       const home = application.storage === 'claim' ? random.pick(site.hosts) : site.hosts[0]!;
       let volume: Awaited<ReturnType<Cluster['provide']>> = { storageClassName: '', objects: [] };
@@ -106,11 +110,15 @@ export class Stack<Kind extends Cluster = Cluster> {
         home: home.name,
         nodePort: nodePortOf(application),
         isBehindTraefik: this.#isBehindTraefik(application),
+        keepsOneWriter: cluster.keepsOneWriter,
         certificate: this.#certificate,
       };
-      objects.push(...volume.objects, ...objectsOf(application, surroundings));
+      objects.push(...volume.objects, namespaceOf(application));
+      if (helmReleases.includes(application)) charts.set(application.name, objectsOf(application, surroundings));
+      else objects.push(...objectsOf(application, surroundings));
     }
     await site.apply(objects);
+    for (const [name, templates] of charts) await site.installChart(name, templates);
   }
 
   startClients(): void {
@@ -132,6 +140,17 @@ export class Stack<Kind extends Cluster = Cluster> {
 
   stopClients(): void {
     for (const { client, keeper } of this.watched.splice(0)) for (const one of [client, keeper]) one?.stop();
+  }
+
+  /** Keeps the clients of some applications from writing until `work` has ended. */
+  async withoutWrites<T>(watched: readonly Watched[], work: () => Promise<T>): Promise<T> {
+    const clients = watched.flatMap(({ client, keeper }) => (keeper ? [client, keeper] : [client]));
+    for (const client of clients) client.isPaused = true;
+    try {
+      return await work();
+    } finally {
+      for (const client of clients) client.isPaused = false;
+    }
   }
 
   writesOf({ application, client, keeper }: Watched): Write[] {

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { findTwoWriters, gapsMs, lostWrites } from '../../harness/applications/writes.ts';
-import type { Chore, Rollback } from './chores.ts';
-import type { Outcome } from './judge.ts';
+import type { Chore } from './chore.ts';
+import { excusesLoss, type Outcome, type Rollback } from './judge.ts';
 import type { Stack, Watched } from './stack.ts';
 
 export interface Trial {
@@ -22,13 +22,12 @@ async function findHarms(stack: Stack, watched: Watched, began: number, rollback
   const stored = await eventuallySucceeds('the data is read', () => client.storedIds(), 30_000).catch(errorMessage);
   if (typeof stored === 'string') return [...twoWriters, stored];
 
-  const isRolledBack = stack.partsOf(application).some((name) => rollback?.applications.includes(name));
   const lost = lostWrites(stored === undefined ? [] : writes, stored ?? []).filter(({ id }) => !missing.has(id));
   for (const { id } of lost) missing.add(id);
   const unexcused = lost.filter(
-    ({ writer, acknowledgedAt }) =>
-      !(isRolledBack && acknowledgedAt >= rollback!.since) &&
-      !(application.storage === 'memory' && writer !== client.writes.at(-1)!.writer),
+    (write) =>
+      !(rollback && excusesLoss(rollback, stack.partsOf(application), write)) &&
+      !(application.storage === 'memory' && write.writer !== client.writes.at(-1)!.writer),
   );
   if (unexcused.length === 0) return twoWriters;
 

@@ -4,7 +4,7 @@ import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { figure, printHeader, printRow } from '../../bench/common/markdown.ts';
 import { log } from '../program.ts';
 import type { Balsa } from './balsa.ts';
-import type { Chore } from './chores.ts';
+import type { Chore } from './chore.ts';
 import type { Inbox } from './inbox.ts';
 import { compare, judgeDisturbance, judgeMessages, type Outcome } from './judge.ts';
 import { applications, type Stack } from './stack.ts';
