@@ -14,6 +14,7 @@ import { kebab } from './config/options.ts';
 import { warnOnStderr } from './config/repeated-flags.ts';
 import { environmentWarnings, givenOptions, withSources } from './config/sources.ts';
 import { within } from './lib/bounded-wait.ts';
+import { NotConfirmedError, notConfirmedExitCode } from './lib/confirm.ts';
 import { errorMessage } from './lib/errors.ts';
 import { exitSoon } from './lib/exit-soon.ts';
 import { createLogger, type Logger } from './lib/logger.ts';
@@ -92,7 +93,7 @@ async function leaveCluster(config: Config): Promise<void> {
   for (const warning of warnings) warnOnStderr(warning);
   const isRunning = holderOf(config.runDir) !== undefined;
   const { leave } = await import('./cluster/leave.ts');
-  await leave(config, flags['force'] === true, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
+  await leave(config, flags, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
   if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
   process.stdout.write(
     `${config.nodeName} has left the cluster; balsad --clean --keep-volumes removes its state, and keeps its volumes and your files\n`,
@@ -247,6 +248,7 @@ async function runNode(config: Config, logger: Logger, manager: ServiceManager, 
 function failWith(error: unknown): never {
   if (error instanceof CommanderError) process.exit(error.exitCode === 0 ? 0 : 2);
   if (error instanceof ConfigError) fail(`${error.message}\nhint: balsad --help-all lists every option`);
+  if (error instanceof NotConfirmedError) fail(error.message, notConfirmedExitCode);
   if (error instanceof LeftClusterError) fail(error.message, doNotRestart);
   fail(errorMessage(error));
 }

@@ -167,7 +167,7 @@ A node that has joined a cluster keeps the \`--role\` that it joined with.
 |---|---|
 | \`balsad\` | runs a node in the foreground. SIGINT or SIGTERM stops it; pods keep running |
 | \`balsad join <server>\` | short for \`balsad --join <server>\`: see [clusters](../guide/clusters.md) |
-| \`balsad leave\` | drains this node, removes it from its cluster for good and stops the \`balsad\` that runs here. Without \`--force\`, it first waits until the node [may go](../guide/clusters.md#when-a-node-may-go) |
+| \`balsad leave\` | drains this node, removes it from its cluster for good and stops the \`balsad\` that runs here. Without \`--force\`, it first waits until the node [may go](../guide/clusters.md#when-a-node-may-go). \`--delete-emptydir-data\`, \`--leave-volumes\` and \`--yes\` give up [what only this node has](../guide/clusters.md#remove-a-node) |
 | \`balsad rejoin <server>\` | [replaces this node's certificates and store](../guide/clusters.md#rejoin-a-node), keeps all else, and exits |
 | \`balsad crio-config\` | prints [CRI-O's drop-in](../guide/runtimes.md#use-cri-o) for a node with these options |
 | \`balsad server\` | runs a server with [k3s's flags and files](k3s.md#commands) |
@@ -181,7 +181,7 @@ These flags have no key in the file, and only \`--config\` has a variable:
 | \`--stop-all\` | [stops this node](../guide/installation.md#stop-a-node-and-its-pods) with its pods, keeps all data, and exits |
 | \`--clean\` | stops this node's pods, [removes everything](../guide/installation.md#clean-a-node) that \`balsad\` created and the data directory, **including volumes**, and exits |
 | \`--keep-volumes\` | with \`--clean\`: keeps local-path volumes, snapshots and your own files |
-| \`--yes\` | with \`--clean\`: does not ask before deleting volumes and files |
+| \`--yes\` | with \`--clean\`: does not ask before deleting what cannot be had back. Without it and without a terminal, \`--clean\` exits with 3 if it would have to ask |
 | \`--move-to-etcd\` | takes a file name: saves a stopped server's store as a snapshot for etcd, moves the store aside and exits. See [external etcd](../guide/external-etcd.md#move-a-cluster-to-etcd) |
 | \`--cluster-reset\` | after the loss of quorum: saves a snapshot, makes this server the only member and exits. See [backup](../guide/backup.md) |
 | \`--version\`, \`-V\` | prints the [version and commit](../guide/upgrade.md#versions) |

@@ -17,13 +17,13 @@ import {
 import { withServer } from '../client/call.ts';
 import { isNotFound } from '../client/errors.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
-import { checkLosses, warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, checkLosses, confirmLosses, warnOfLosses } from '../losses/report.ts';
 import { manifestLosses } from '../losses/update.ts';
 import { inNamespace, typedName } from '../objects/objects.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { discoveryOf, impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
-interface ApplyFlags extends OutputFlags, NamespaceFlags {
+interface ApplyFlags extends OutputFlags, NamespaceFlags, ConfirmFlags {
   readonly filename: readonly string[];
   readonly dryRun?: boolean;
   readonly force?: boolean;
@@ -120,6 +120,7 @@ export function addApply(program: Command): void {
     .addOption(new NamespaceOption('namespace for manifests that name none'))
     .option('--dry-run', 'validate only; change nothing')
     .option('--force', 'force conflicts: take over fields that other managers own')
+    .option('-y, --yes', 'do not ask before a volume is erased for good')
     .addOption(jsonOption())
     .action((flags: ApplyFlags) => {
       const objects = readObjects(flags.filename);
@@ -131,7 +132,8 @@ export function addApply(program: Command): void {
           dryRun: flags.dryRun ?? false,
           force: flags.force ?? false,
         };
-        for (const object of objects) warnOfLosses(await manifestLosses(client, object, request.namespace));
+        const losses = await Array.fromAsync(objects, (object) => manifestLosses(client, object, request.namespace));
+        await confirmLosses(losses.flat(), { yes: flags.yes || flags.dryRun });
         if (request.force) warnOfLosses(await checkLosses(() => forcedFields(client, request)));
         // The server answers once for each object, in order.
         for await (const reply of client.apply(request) as unknown as AsyncIterable<ApplyResponse>) {

@@ -3,12 +3,12 @@ import type { DeleteResponse } from '../../proto/generated/balsa/control/v1/cont
 import { call, withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { deletionLosses } from '../losses/deletion.ts';
-import { warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';
 import { forEachTarget, parseTargets } from '../objects/targets.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { discoveryOf, impliedPlaceOf, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
-interface DeleteFlags extends OutputFlags, NamespaceFlags {
+interface DeleteFlags extends OutputFlags, NamespaceFlags, ConfirmFlags {
   readonly selector?: string;
   readonly gracePeriod?: string;
 }
@@ -23,6 +23,7 @@ export function addDelete(program: Command): void {
     .addOption(new NamespaceOption())
     .option('-l, --selector <labels>', 'delete all objects with these labels')
     .option('--grace-period <seconds>', 'seconds that a pod gets to terminate gracefully')
+    .option('-y, --yes', 'do not ask before deleting what undo cannot bring back')
     .addOption(outputOption())
     .action((resource: string, names: readonly string[], flags: DeleteFlags) => {
       const targets = parseTargets([resource, ...names]);
@@ -41,7 +42,7 @@ export function addDelete(program: Command): void {
             labelSelector: flags.selector ?? '',
             ...(flags.gracePeriod === undefined ? {} : { gracePeriodSeconds: BigInt(flags.gracePeriod) }),
           };
-          warnOfLosses(await deletionLosses(client, request));
+          await confirmLosses(await deletionLosses(client, request), flags);
           const { objects } = await call<DeleteResponse>((done) => client.delete(request, done));
           for (const object of objects) tell(flags, `${object} deleted${place}`, { object, outcome: 'deleted' });
           deleted += objects.length;

@@ -4,10 +4,11 @@ import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { describeShape, down, list, up } from '../dev/clusters.ts';
 import { writeEnvtestAssets } from '../dev/envtest-assets.ts';
+import type { ConfirmFlags } from '../losses/report.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 
-interface DevFlags extends OutputFlags {
+interface DevFlags extends OutputFlags, ConfirmFlags {
   readonly name: string;
   readonly nodes?: string;
   readonly real?: true;
@@ -62,11 +63,13 @@ export function addDev(program: Command): void {
       );
     });
 
-  named('down', 'stop a cluster and delete it with its volumes').action(async (flags: DevFlags) => {
-    const name = nameOf(flags);
-    const removed = await down(name);
-    tell(flags, removed ? `cluster ${name} removed` : `this user has no cluster ${name}`, { name, removed });
-  });
+  named('down', 'stop a cluster and delete it with its volumes')
+    .option('-y, --yes', 'do not ask before deleting volumes')
+    .action(async (flags: DevFlags) => {
+      const name = nameOf(flags);
+      const removed = await down(name, flags);
+      tell(flags, removed ? `cluster ${name} removed` : `this user has no cluster ${name}`, { name, removed });
+    });
 
   dev
     .command('list')

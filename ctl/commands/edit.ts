@@ -10,7 +10,7 @@ import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/call.ts';
-import { warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';
 import { updateLosses } from '../losses/update.ts';
 import { mergePatchBetween } from '../objects/merge-patch.ts';
 import { get, parseReference, patch, typedName } from '../objects/objects.ts';
@@ -47,8 +47,9 @@ export function addEdit(program: Command): void {
     .command('edit <resource> [name]')
     .description('change an object in your editor ($KUBE_EDITOR, $EDITOR, vi)')
     .addOption(new NamespaceOption())
+    .option('-y, --yes', 'do not ask before a volume is erased for good')
     .addOption(jsonOption())
-    .action((resource: string, name: string | undefined, flags: OutputFlags & NamespaceFlags) =>
+    .action((resource: string, name: string | undefined, flags: OutputFlags & NamespaceFlags & ConfirmFlags) =>
       withServer(program, async (client) => {
         const reference = parseReference(resource, name, flags.namespace);
         const before = await get<KubernetesObject>(client, reference, parseExact);
@@ -63,7 +64,7 @@ export function addEdit(program: Command): void {
               process.stdout.write(toJson({ object: typedName(before), outcome: 'unchanged' }, 0));
             return;
           }
-          warnOfLosses(await updateLosses(client, before, after ?? {}));
+          await confirmLosses(await updateLosses(client, before, after ?? {}), flags);
           // Refused if somebody else has changed it meanwhile.
           const resourceVersion = metadata.resourceVersion;
           const changed = { ...change, metadata: { ...(change['metadata'] as object | undefined), resourceVersion } };

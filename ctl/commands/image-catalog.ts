@@ -14,6 +14,7 @@ import { hasCode, isNotFound } from '../client/errors.ts';
 import { rawJson } from '../client/raw.ts';
 import { serverTime } from '../client/server-clock.ts';
 import type { Upload } from '../cluster/image-upload.ts';
+import { ifReadable, type Loss, permanent } from '../losses/report.ts';
 import { get, patch, write } from '../objects/objects.ts';
 
 const catalog = { resource: 'configmaps', ...importCatalog };
@@ -82,6 +83,31 @@ export async function mayStillBeImported(control: ControlClient, client: ImagesC
     ),
   );
   return (await Promise.all(answers)).includes(true);
+}
+
+/** Names the imported images of which no node but the `chosen` ones shows a copy. */
+export async function lastCopyLosses(
+  { control, images }: { readonly control: ControlClient; readonly images: ImagesClient },
+  names: readonly string[],
+  chosen: readonly string[],
+): Promise<Loss[]> {
+  const wanted = names.map(fullImageName);
+  const importsOn = async (node: string, deadline?: number) => {
+    const answer = await call<ImagesResponse>((done) => images.list({ node }, new Metadata(), { deadline }, done));
+    return answer.images.filter(({ name, imported }) => imported && wanted.includes(name));
+  };
+
+  // A chosen node that cannot list its images cannot remove them either, and the removal says so.
+  const removed = (await Promise.all(chosen.map((node) => importsOn(node).catch(() => [])))).flat();
+  if (removed.length === 0) return [];
+
+  const others = (await ifReadable(nodesOtherThan(control, chosen))) ?? [];
+  const deadline = Date.now() + listTimeoutMs;
+  const kept = (await Promise.all(others.map((node) => importsOn(node, deadline).catch(() => [])))).flat();
+  const lost = removed.filter(({ name, id }) => !kept.some((copy) => copy.name === name && copy.id === id));
+  return [...new Set(lost.map(({ name }) => name))].map((name) =>
+    permanent(`${name} was imported, and no node keeps a copy: only its archive can bring it back`),
+  );
 }
 
 export async function forgetBuilds(client: ControlClient, name: string): Promise<void> {

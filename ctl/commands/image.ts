@@ -12,13 +12,13 @@ import { rawJson } from '../client/raw.ts';
 import { chooseUploadRoute, paced, type StartUpload } from '../cluster/image-upload.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { checkLosses, warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, checkLosses, confirmLosses, warnOfLosses } from '../losses/report.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 import { showProgress } from '../output/progress.ts';
-import { forgetBuilds, mayStillBeImported, recordBuilds, startArchiveScan } from './image-catalog.ts';
+import { forgetBuilds, lastCopyLosses, mayStillBeImported, recordBuilds, startArchiveScan } from './image-catalog.ts';
 
-interface ImageFlags extends OutputFlags {
+interface ImageFlags extends OutputFlags, ConfirmFlags {
   readonly node?: readonly string[];
   readonly name?: string;
 }
@@ -210,8 +210,13 @@ export function addImage(program: Command): void {
 
   subcommand('remove', 'remove images that no running container uses')
     .argument('<image...>')
+    .option('-y, --yes', 'do not ask before removing an imported image from its last node')
     .action((names: string[], flags: ImageFlags) =>
       withNodes(program, flags, async (client, nodes) => {
+        const losses = await withServer(program, (control) =>
+          lastCopyLosses({ control, images: client }, names, nodes),
+        );
+        await confirmLosses(losses, flags);
         for (const name of names) {
           let answers = 0;
           const removed = await fromEach(nodes, async (node) => {

@@ -19,6 +19,7 @@ import { environmentWarnings } from '../../daemon/config/sources.ts';
 import { kubeletLinkOf, unlinkKubeletDirectory } from '../../daemon/kubelet/customary-link.ts';
 import { hostChecker } from '../../daemon/kubelet/node/host-checks.ts';
 import { containerPolicyCommand, policyBlocksService } from '../../daemon/kubelet/security-modules/selinux-host.ts';
+import { notConfirmedExitCode } from '../../daemon/lib/confirm.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { connect } from '../client/connection.ts';
@@ -241,7 +242,7 @@ export function addInstall(program: Command): void {
     .description("stop balsad and remove the service; the cluster's data on this host is kept")
     .option('--clean', 'also stop every pod and remove the data directory, with its volumes, snapshots and your files')
     .option('--keep-volumes', 'with --clean: keep local-path volumes, snapshots and your own files')
-    .option('-y, --yes', 'with --clean: do not ask before deleting volumes and files')
+    .option('-y, --yes', 'with --clean: do not ask before deleting what cannot be had back')
     .addOption(outputOption())
     .action(async (flags: OutputFlags & { clean?: boolean; keepVolumes?: boolean; yes?: boolean }) => {
       const cleanFlags = [...(flags.keepVolumes ? ['--keep-volumes'] : []), ...(flags.yes ? ['--yes'] : [])];
@@ -252,10 +253,20 @@ export function addInstall(program: Command): void {
       // Without systemd there is no service to stop: balsad was only put in place, as with install --no-start.
       const isService = existsSync(systemdDirectory);
       // The upgrade unit would start balsad again.
-      if (isService && existsSync(upgradeUnitFile)) systemctl('disable', '--now', basename(upgradeUnitFile));
-      if (isService) systemctl('disable', '--now', unit);
+      const units = isService ? [...(existsSync(upgradeUnitFile) ? [basename(upgradeUnitFile)] : []), unit] : [];
+      const unitsThat = (query: string) => units.filter((name) => spawnSync('systemctl', [query, name]).status === 0);
+      const [enabled, active] = flags.clean ? [unitsThat('is-enabled'), unitsThat('is-active')] : [[], []];
+      for (const name of units) systemctl('disable', '--now', name);
+
+      // Only a stopped balsad can tell what would be lost. Its pods run on while it asks.
       const balsad = fromArchive ? archiveCommand('balsad') : '/usr/bin/balsad';
-      if (flags.clean === true && spawnSync(balsad, ['--clean', ...cleanFlags], { stdio }).status !== 0)
+      const status = flags.clean ? spawnSync(balsad, ['--clean', ...cleanFlags], { stdio }).status : 0;
+      if (status === notConfirmedExitCode) {
+        for (const name of enabled) systemctl('enable', name);
+        for (const name of active) systemctl('start', '--no-block', name);
+        throw new Error('balsad is still installed, with all its data');
+      }
+      if (status !== 0)
         throw new Error(
           `${balsad} --clean did not finish, so balsad is still installed${isService ? ': systemctl enable --now balsad starts it again' : ''}`,
         );

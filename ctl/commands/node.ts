@@ -1,10 +1,18 @@
 import { type Command, Option } from 'commander';
-import { NodesClient, type RemoveNodeStep } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { drainLosses, hostPathLosses } from '../../daemon/apimachinery/balsa/pod-losses.ts';
+import {
+  confirmDeparture,
+  type DepartureFlags,
+  givenFlags,
+  removeWithConsent,
+  unacceptedLosses,
+} from '../../daemon/cluster/control/confirm-departure.ts';
+import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { withServer } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { drainLosses } from '../losses/pods.ts';
+import { podsToEvict } from '../losses/pods.ts';
 import { warnOfLosses } from '../losses/report.ts';
 import { defaultDrainSeconds, drainNode, setUnschedulable } from '../nodes/maintenance.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
@@ -38,18 +46,16 @@ function cordon(program: Command, node: string, unschedulable: boolean, flags: O
   });
 }
 
-interface DrainFlags extends OutputFlags, MoveAllFlags {
+interface DrainFlags extends OutputFlags, MoveAllFlags, DepartureFlags {
   readonly timeout: number;
   readonly seconds?: number;
   readonly dryRun?: boolean;
   readonly moveVolumes?: boolean;
 }
 
-interface RemoveFlags extends OutputFlags {
+interface RemoveFlags extends OutputFlags, DepartureFlags {
   readonly timeout: number;
   readonly drainSeconds?: number;
-  readonly leaveVolumes?: boolean;
-  readonly force?: boolean;
 }
 
 const moveVolumes = (program: Command, nodes: NodesClient, node: string, flags: DrainFlags): Promise<string[]> =>
@@ -59,10 +65,18 @@ const moveVolumes = (program: Command, nodes: NodesClient, node: string, flags: 
     ),
   );
 
+/** Files in a hostPath are there again after maintenance, so only a node that is being retired asks about them. */
+async function confirmDrain(program: Command, node: string, flags: DrainFlags): Promise<void> {
+  const pods = await withServer(program, (control) => podsToEvict(control, node));
+  const [ofPods, ofHost] = [drainLosses(pods), hostPathLosses(pods)];
+  warnOfLosses([...ofPods, ...ofHost].map(({ text }) => text));
+  await confirmDeparture(unacceptedLosses([...ofPods, ...(flags.moveVolumes ? ofHost : [])], givenFlags(flags)));
+}
+
 async function drain(program: Command, node: string, flags: DrainFlags): Promise<void> {
   if (!flags.moveVolumes && flags.to !== undefined) throw new UsageError('--to needs --move-volumes');
   if (flags.dryRun) return (await import('../nodes/loss-report.ts')).printLossReport(program, node, flags);
-  warnOfLosses(await withServer(program, (control) => drainLosses(control, node)));
+  await confirmDrain(program, node, flags);
   const client = connect(program.opts<ConnectionFlags>(), NodesClient);
   try {
     const moved = flags.moveVolumes && {
@@ -95,9 +109,7 @@ export function addNode(program: Command): void {
     .action((node: string, flags: OutputFlags) => cordon(program, node, false, flags));
   nodes
     .command('drain <node>')
-    .description(
-      'cordon a node and replace or evict its pods, for maintenance; uncordon it afterwards. Pods without a controller and files in emptyDir volumes are lost',
-    )
+    .description('cordon a node and replace or evict its pods, for maintenance; uncordon it afterwards')
     .addOption(timeoutOption())
     .addOption(secondsOption('--seconds'))
     .addOption(
@@ -107,8 +119,11 @@ export function addNode(program: Command): void {
     .option('--to <node>', 'where to move them (default: the nodes with the most free space)')
     .option(
       '--force',
-      'do not wait for the quorum or for replicated volumes; with --move-volumes, also move the volumes of pods that no controller would create again',
+      'also delete pods that no controller would create again, and do not wait for the quorum or for replicated volumes',
     )
+    .option('--delete-emptydir-data', 'also delete the files in emptyDir volumes')
+    .option('--ignore-daemonsets', "for kubectl's habit: the pods of DaemonSets always stay")
+    .option('-y, --yes', 'do not ask before pods or files are lost')
     .addOption(outputOption())
     .action((node: string, flags: DrainFlags) => drain(program, node, flags));
   nodes
@@ -117,7 +132,12 @@ export function addNode(program: Command): void {
     .addOption(timeoutOption())
     .addOption(secondsOption('--drain-seconds'))
     .option('--leave-volumes', 'remove the node even if it has volumes; their data stays on its disk')
-    .option('--force', 'do not wait until its replicated volumes can do without it')
+    .option(
+      '--force',
+      'do not wait until its replicated volumes can do without it; also delete pods without a controller',
+    )
+    .option('--delete-emptydir-data', 'also delete the files in emptyDir volumes')
+    .option('-y, --yes', 'do not ask before pods, files or images are lost')
     .addOption(outputOption())
     .action(async (node: string, flags: RemoveFlags) => {
       const client = connect(program.opts<ConnectionFlags>(), NodesClient);
@@ -127,11 +147,13 @@ export function addNode(program: Command): void {
           drainSeconds: flags.drainSeconds ?? flags.timeout,
           refuseWithVolumes: !flags.leaveVolumes,
           force: flags.force === true,
+          stopsAtLosses: true,
         };
-        for await (const step of client.remove(request)) {
-          const { text } = step as RemoveNodeStep;
-          tell(flags, `${node}: ${text}`, { node, text });
-        }
+        await removeWithConsent(
+          (accepted) => client.remove({ ...request, accepted }),
+          flags,
+          ({ text }) => tell(flags, `${node}: ${text}`, { node, text }),
+        );
       } finally {
         client.close();
       }

@@ -8,6 +8,7 @@ import { serverTime } from '../client/server-clock.ts';
 import { withSettings } from '../client/settings-client.ts';
 import { askMembers } from '../cluster/member-status.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
+import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 import { printDifferingPlugins } from './status.ts';
@@ -69,8 +70,10 @@ export function addPlugin(program: Command): void {
   group
     .command('remove <name>')
     .description('remove a plugin whose file no server has, as after a restore')
+    .option('-y, --yes', 'do not ask')
     .addOption(outputOption())
-    .action(async (name: string, flags: OutputFlags) => {
+    .action(async (name: string, flags: OutputFlags & ConfirmFlags) => {
+      await confirmLosses([permanent(`this deletes the cluster's only copy of the plugin ${name}`)], flags);
       await withSettings(program, (client) => call((done) => client.removePlugin({ name }, done)));
       tell(flags, `plugin ${name} removed`, { name });
     });

@@ -7,7 +7,7 @@ import type {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call, withServer } from '../client/call.ts';
 import { serverTime } from '../client/server-clock.ts';
-import { warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
 import { linesOf } from '../objects/pod-logs.ts';
 import { type Colour, coloured, paint } from '../output/colours.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
@@ -72,13 +72,18 @@ export function addServer(program: Command): void {
     .command('compact')
     .description('discard the old versions of all objects; balsactl history and undo then no longer have them')
     .option('--revision <number>', 'revision to compact up to (default: the latest)', '0')
+    .option('-y, --yes', 'do not ask')
     .addOption(outputOption())
-    .action((flags: OutputFlags & { revision: string }) => {
+    .action(async (flags: OutputFlags & ConfirmFlags & { revision: string }) => {
       if (!/^\d+$/.test(flags.revision)) throw new Error(`--revision ${flags.revision}: expected a whole number`);
+      const until = flags.revision === '0' ? 'earlier states' : `states from before revision ${flags.revision}`;
+      await confirmLosses(
+        [permanent(`history and undo lose the ${until} of every object, and deleted objects`)],
+        flags,
+      );
       return withServer(program, async (client) => {
         const request = { revision: BigInt(flags.revision) };
         const { revision } = await call<CompactResponse>((done) => client.compact(request, done));
-        warnOfLosses([`history and undo no longer have any object's states from before revision ${revision}`]);
         tell(flags, `compacted revision ${revision}`, { revision });
       });
     });

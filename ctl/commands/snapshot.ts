@@ -25,7 +25,7 @@ import { addBucketOptions, type BucketFlags, namedBucket, withSnapshot } from '.
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
-import { checkLosses, warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, checkLosses, confirmLosses, type Loss } from '../losses/report.ts';
 import { scheduleLosses } from '../losses/snapshots.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
@@ -195,17 +195,20 @@ const scheduleText = (schedule: SnapshotSchedule | undefined): string =>
     ? 'no schedule'
     : `${schedule.cron ? `at "${schedule.cron}"` : `every ${formatAge(Number(schedule.everySeconds))}`}, ${schedule.keep === 0 ? 'all' : `the last ${schedule.keep}`} are kept on each server`;
 
-async function replacedSchedule(client: ControlClient, wanted: SnapshotSchedule): Promise<string[]> {
+async function replacedSchedule(client: ControlClient, wanted: SnapshotSchedule): Promise<Loss[]> {
   const present = await call<ListSnapshotsResponse>((done) => client.listSnapshots({}, done));
   const before = scheduleText(present.schedule);
   const isReplaced = Boolean(present.schedule?.everySeconds) && before !== scheduleText(wanted);
   return [...(isReplaced ? [`this replaces the schedule: ${before}`] : []), ...scheduleLosses(present, wanted)];
 }
 
-async function setSchedule(client: ControlClient, wanted: SnapshotSchedule, flags: OutputFlags): Promise<void> {
-  const losses = await checkLosses(() => replacedSchedule(client, wanted));
+async function setSchedule(
+  client: ControlClient,
+  wanted: SnapshotSchedule,
+  flags: OutputFlags & ConfirmFlags,
+): Promise<void> {
+  await confirmLosses(await checkLosses(() => replacedSchedule(client, wanted)), flags);
   const set = await call<SnapshotSchedule>((done) => client.scheduleSnapshots(wanted, done));
-  warnOfLosses(losses);
   tell(flags, `snapshots: ${scheduleText(set)}`, set);
 }
 
@@ -226,6 +229,29 @@ function printWarnings(reply: ListSnapshotsResponse): void {
 }
 
 const fromBucket = 'the snapshot is in the S3 bucket that the --etcd-s3-* options name';
+
+function addSchedule(program: Command, snapshot: Command): void {
+  snapshot
+    .command('schedule')
+    .description('schedule automatic snapshots on every server')
+    .option('--every <duration>', 'interval, as in 6h')
+    .option('--keep <number>', 'number of snapshots that each server keeps', String(defaultKeep))
+    .option('--directory <path>', 'directory on the servers (default: snapshots in their data directory)', '')
+    .option('--off', 'turn scheduled snapshots off')
+    .option('-y, --yes', 'do not ask before a lower --keep deletes snapshots')
+    .addOption(outputOption())
+    .action(
+      (flags: OutputFlags & ConfirmFlags & { every?: string; keep: string; directory: string; off?: boolean }) => {
+        if ((flags.every === undefined) === (flags.off !== true))
+          throw new UsageError('use either --every <time> to schedule snapshots, or --off to stop them');
+        if (!/^[1-9]\d*$/.test(flags.keep))
+          throw new Error(`--keep ${flags.keep}: expected a whole number, at least 1`);
+        const everySeconds = BigInt(flags.every === undefined ? 0 : flagSeconds('--every', flags.every));
+        const wanted = { everySeconds, keep: Number(flags.keep), directory: flags.directory };
+        return withServer(program, (client) => setSchedule(client, wanted, flags));
+      },
+    );
+}
 
 /** `balsactl snapshot save | status | restore | schedule | list`. */
 export function addSnapshot(program: Command): void {
@@ -285,22 +311,7 @@ export function addSnapshot(program: Command): void {
     .option('--replace', 'move the existing store, keys and settings to replaced-<time> in the data directory')
     .addOption(outputOption())
     .action(restore);
-  snapshot
-    .command('schedule')
-    .description('schedule automatic snapshots on every server')
-    .option('--every <duration>', 'interval, as in 6h')
-    .option('--keep <number>', 'number of snapshots that each server keeps', String(defaultKeep))
-    .option('--directory <path>', 'directory on the servers (default: snapshots in their data directory)', '')
-    .option('--off', 'turn scheduled snapshots off')
-    .addOption(outputOption())
-    .action((flags: OutputFlags & { every?: string; keep: string; directory: string; off?: boolean }) => {
-      if ((flags.every === undefined) === (flags.off !== true))
-        throw new UsageError('use either --every <time> to schedule snapshots, or --off to stop them');
-      if (!/^[1-9]\d*$/.test(flags.keep)) throw new Error(`--keep ${flags.keep}: expected a whole number, at least 1`);
-      const everySeconds = BigInt(flags.every === undefined ? 0 : flagSeconds('--every', flags.every));
-      const wanted = { everySeconds, keep: Number(flags.keep), directory: flags.directory };
-      return withServer(program, (client) => setSchedule(client, wanted, flags));
-    });
+  addSchedule(program, snapshot);
   addBucketOptions(
     addRepositoryOptions(snapshot.command('list')),
     "list the server's S3 bucket, or the one that the --etcd-s3-* options name",

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { withServer } from '../client/call.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { claimUserLosses } from '../losses/pods.ts';
-import { warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption } from '../output/output.ts';
 import { accept } from '../volumes/accept.ts';
 import { cancel } from '../volumes/cancel.ts';
@@ -66,10 +66,12 @@ export function addVolume(program: Command): void {
     .description('move the files of claims to another node; their pods stop only for the last changes')
     .requiredOption('--to <node>', 'the node to move to')
     .option('--force', 'also delete pods that no controller would create again')
+    .option('-y, --yes', 'do not ask before their pods lose their emptyDir files')
     .addOption(new NamespaceOption())
     .addOption(outputOption())
-    .action(async (claims: string[], flags: MoveFlags) => {
-      warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', claims)));
+    .action(async (claims: string[], flags: MoveFlags & ConfirmFlags) => {
+      const losses = await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', claims));
+      await confirmLosses(losses, flags);
       await withVolumes(program, (client) => move(client, claims, flags));
     });
   volume
@@ -89,7 +91,8 @@ export function addVolume(program: Command): void {
     .addOption(new NamespaceOption())
     .addOption(outputOption())
     .action(async (claim: string, flags: ConvertFlags) => {
-      warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', [claim])));
+      const losses = await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', [claim]));
+      await confirmLosses(losses, flags);
       await withVolumes(program, (client) => convert(client, claim, flags));
     });
   addCopyCommands(program, volume);
@@ -105,9 +108,10 @@ export function addVolume(program: Command): void {
       'give up the files of a volume that is Missing or was not migrated; its pods start with whatever is at its path, or with an empty directory',
     )
     .option('--node <name>', "use that node's Diverged or Superseded copy instead; nothing is deleted")
+    .option('-y, --yes', 'do not ask if a pod still runs on the volume')
     .option('--timeout <duration>', 'how long to wait for the node', '1m')
     .addOption(outputOption())
-    .action((name: string, flags: OutputFlags & { node?: string; timeout: string }) => {
+    .action((name: string, flags: OutputFlags & ConfirmFlags & { node?: string; timeout: string }) => {
       const seconds = flagSeconds('--timeout', flags.timeout);
       return withServer(program, (client) => accept(client, name, seconds, flags));
     });
@@ -115,9 +119,10 @@ export function addVolume(program: Command): void {
     .command('remove <name>')
     .description('permanently delete the data of an Orphaned or Released volume, or a Superseded or Diverged copy')
     .option('--node <name>', 'which node, when several have a directory of that volume')
+    .option('-y, --yes', 'do not ask before deleting a copy')
     .option('--timeout <duration>', 'how long to wait for the node', '1m')
     .addOption(outputOption())
-    .action((name: string, flags: OutputFlags & { node?: string; timeout: string }) => {
+    .action((name: string, flags: OutputFlags & ConfirmFlags & { node?: string; timeout: string }) => {
       const seconds = flagSeconds('--timeout', flags.timeout);
       return withServer(program, (client) => remove(client, name, seconds, flags));
     });

@@ -8,6 +8,7 @@ import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
 import { fieldChanges } from '../history/index.ts';
+import { textOfLoss } from '../losses/report.ts';
 import { updateLosses } from '../losses/update.ts';
 import { typedName, write } from '../objects/objects.ts';
 import { diffText, isOfStatus } from './changes.ts';
@@ -104,7 +105,7 @@ export async function reviewEdit(client: ControlClient, path: string, edit: Edit
     made.length > 0
       ? diffText(made, isSecret(current) && !reveal)
       : ["  Only kubectl's last-applied annotation changes."];
-  const losses = await updateLosses(client, current, stored);
+  const losses = (await updateLosses(client, current, stored)).map(textOfLoss);
   return { diffs: [{ title: typedName(current), lines }], warnings: [...warnings, ...losses, ...notes], precondition };
 }
 

@@ -1,21 +1,17 @@
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { deletionLosses } from '../losses/deletion.ts';
-import { drainLosses, rolloutLosses } from '../losses/pods.ts';
+import { nodePodLosses, rolloutLosses } from '../losses/pods.ts';
+import { type Loss, textOfLoss } from '../losses/report.ts';
 import { scaleLosses } from '../losses/update.ts';
 import type { Parameters } from './http-server.ts';
 import { type Located, textIn, wholeNumberIn } from './parameters.ts';
 
-/** Returns what an action would remove, for the dialog that asks about it. */
-export function lossesOfAction(
-  client: ControlClient,
-  { reference }: Located,
-  parameters: Parameters,
-): Promise<string[]> {
+function findLosses(client: ControlClient, { reference }: Located, parameters: Parameters): Promise<Loss[]> {
   switch (textIn(parameters, 'action')) {
     case 'delete':
       return deletionLosses(client, reference);
     case 'drain':
-      return drainLosses(client, reference.name);
+      return nodePodLosses(client, reference.name);
     case 'rollout':
       return rolloutLosses(client, reference);
     case 'scale':
@@ -24,3 +20,10 @@ export function lossesOfAction(
       throw new Error('action: expected delete, drain, rollout or scale');
   }
 }
+
+/** Returns what an action would remove, for the dialog that asks about it. */
+export const lossesOfAction = async (
+  client: ControlClient,
+  located: Located,
+  parameters: Parameters,
+): Promise<string[]> => (await findLosses(client, located, parameters)).map(textOfLoss);

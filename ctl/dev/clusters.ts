@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { refuseMountsBelow } from '../../daemon/host/mount-table.ts';
-import { warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
 import { volumeNames } from './real/node.ts';
 import { realCluster } from './real/real-cluster.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
@@ -80,11 +80,12 @@ export async function up(name: string, wanted: Partial<Shape>): Promise<RunningC
 }
 
 /** Ends the cluster and removes all that it has on this host. Returns whether there was one. */
-export function down(name: string): Promise<boolean> {
+export function down(name: string, flags: ConfirmFlags): Promise<boolean> {
   const state = new ClusterState(name);
   return state.locked(async () => {
     const existed = state.exists || (mayBeReal(state) && realCluster.isRunning(state));
-    warnOfLosses(volumeNames(state).map((volume) => `this deletes all data in the volume ${volume}`));
+    const losses = volumeNames(state).map((volume) => permanent(`this deletes all data in the volume ${volume}`));
+    await confirmLosses(losses, flags);
     await remove(state);
     return existed;
   });

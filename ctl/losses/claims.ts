@@ -3,7 +3,8 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, list, typedName } from '../objects/objects.ts';
-import { ifReadable } from './report.ts';
+import { lossOfClaim } from './erased-volumes.ts';
+import { ifReadable, type Loss } from './report.ts';
 
 /** Owner references can form a cycle. */
 const maxOwnerDepth = 5;
@@ -23,9 +24,10 @@ async function claimLoss(client: ControlClient, { metadata, spec }: PersistentVo
   return `${claim} and all data in its volume ${name}`;
 }
 
-export async function claimLosses(client: ControlClient, claims: readonly PersistentVolumeClaim[]): Promise<string[]> {
-  const losses: string[] = [];
-  for (const claim of claims) losses.push(`this deletes ${await claimLoss(client, claim)}`);
+export async function claimLosses(client: ControlClient, claims: readonly PersistentVolumeClaim[]): Promise<Loss[]> {
+  const losses: Loss[] = [];
+  for (const claim of claims)
+    losses.push(await lossOfClaim(client, claim, `this deletes ${await claimLoss(client, claim)}`));
   return losses;
 }
 

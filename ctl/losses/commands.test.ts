@@ -30,7 +30,7 @@ const removesNothing = [
 
 /** These remove or replace only what their command line names. */
 const removesWhatItNames = [
-  ...['token delete', 'member remove', 'member demote', 'plugin remove', 'image remove', 'run'],
+  ...['token delete', 'member remove', 'member demote', 'run'],
   ...['volume cancel', 'volume accept', 'secrets-encrypt rotate', 'upgrade', 'access revoke'],
 ];
 
@@ -42,6 +42,7 @@ const namesLossesOnCluster = [
   ...['support-bundle', 'migrate export', 'dev down', 'install'],
   'undo', // balsactl/undo.test.ts
   'migrate import', // balsactl/migrate-import.test.ts
+  'image remove', // cluster/cluster-image-sharing.test.ts
   'image import', // daemon/defaults.test.ts
   'snapshot restore', // cluster/cluster-recovery.test.ts
   'balsad rejoin', // cluster/cluster-recovery.test.ts
@@ -77,6 +78,7 @@ const namesLosses: Readonly<Record<string, { words: string; replies: Replies; lo
     ],
     loss: /^Warning: this replaces the schedule: every .*, the last 5 /m,
   },
+  'plugin remove': { words: 'guard', replies: [], loss: /only copy of the plugin guard\n.*add --yes/ },
   'volume use-copy': {
     words: 'data --node=b --yes',
     replies: [[VolumesService.useCopy, copyLoss]],

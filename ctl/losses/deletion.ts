@@ -8,8 +8,9 @@ import { own } from '../../daemon/lib/own-keys.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, list, type ObjectReference, typedName } from '../objects/objects.ts';
 import { claimLosses, claimsDeletedWith, claimsIn } from './claims.ts';
-import { drainLosses, workloadPodLosses } from './pods.ts';
-import { checkLosses, ifReadable, nameList } from './report.ts';
+import { lossOfVolume } from './erased-volumes.ts';
+import { nodePodLosses, workloadPodLosses } from './pods.ts';
+import { checkLosses, ifReadable, type Loss, nameList, textOfLoss } from './report.ts';
 
 /** The resources by which a user recognizes what a namespace is for. */
 const namedContents = [
@@ -22,7 +23,7 @@ const namedContents = [
   'services',
 ];
 
-async function namespaceLosses(client: ControlClient, { metadata }: Namespace): Promise<string[]> {
+async function namespaceLosses(client: ControlClient, { metadata }: Namespace): Promise<Loss[]> {
   const namespace = metadata.name ?? '';
   const lists = await Promise.all(namedContents.map((resource) => ifReadable(list(client, { resource, namespace }))));
   const unowned = lists.flatMap((objects) => objects ?? []).filter((one) => !one.metadata?.ownerReferences?.length);
@@ -33,7 +34,7 @@ async function namespaceLosses(client: ControlClient, { metadata }: Namespace): 
   ];
 }
 
-async function crdLosses(client: ControlClient, { metadata, spec }: CustomResourceDefinition): Promise<string[]> {
+async function crdLosses(client: ControlClient, { metadata, spec }: CustomResourceDefinition): Promise<Loss[]> {
   const objects = await list(client, { resource: metadata.name ?? '', allNamespaces: true });
   if (objects.length === 0) return [];
 
@@ -41,7 +42,7 @@ async function crdLosses(client: ControlClient, { metadata, spec }: CustomResour
   return [`this deletes every ${spec.names.kind}: ${nameList(names)}`, ...(await ownedClaimLosses(client, objects))];
 }
 
-async function helmChartLosses(client: ControlClient, { metadata, spec }: HelmChart): Promise<string[]> {
+async function helmChartLosses(client: ControlClient, { metadata, spec }: HelmChart): Promise<Loss[]> {
   if (metadata.annotations?.['helmcharts.helm.cattle.io/unmanaged'] !== undefined) return [];
 
   const namespace = spec?.targetNamespace || metadata.namespace;
@@ -65,12 +66,13 @@ async function helmChartLosses(client: ControlClient, { metadata, spec }: HelmCh
   ];
 }
 
-function volumeLosses(_: ControlClient, { metadata, spec, status }: PersistentVolume): string[] {
+function volumeLosses(_: ControlClient, volume: PersistentVolume): Loss[] {
+  const { metadata, spec, status } = volume;
   if (spec.persistentVolumeReclaimPolicy !== 'Delete') return [];
 
   const when =
     status?.phase === 'Bound' ? `, once its claim ${spec.claimRef?.namespace}/${spec.claimRef?.name} is gone` : '';
-  return [`this deletes all data in the volume ${metadata.name}${when}`];
+  return [lossOfVolume(volume, `this deletes all data in the volume ${metadata.name}${when}`)];
 }
 
 function podLosses(_: ControlClient, { metadata, spec }: Pod): string[] {
@@ -78,12 +80,12 @@ function podLosses(_: ControlClient, { metadata, spec }: Pod): string[] {
   return volumes === '' ? [] : [`pod ${metadata.namespace}/${metadata.name} loses the files in its ${volumes}`];
 }
 
-const nodeLosses = async (client: ControlClient, { metadata: { name = '' } }: Node): Promise<string[]> => [
+const nodeLosses = async (client: ControlClient, { metadata: { name = '' } }: Node): Promise<Loss[]> => [
   `this deletes the labels and taints of ${name}, and its pods without a drain`,
-  ...(await drainLosses(client, name)),
+  ...(await nodePodLosses(client, name)),
 ];
 
-const lossesByType: Readonly<Record<string, (client: ControlClient, object: never) => string[] | Promise<string[]>>> = {
+const lossesByType: Readonly<Record<string, (client: ControlClient, object: never) => Loss[] | Promise<Loss[]>>> = {
   namespace: namespaceLosses,
   node: nodeLosses,
   persistentvolume: volumeLosses,
@@ -97,7 +99,7 @@ async function ownedClaimLosses(
   client: ControlClient,
   objects: readonly KubernetesObject[],
   namespace?: string,
-): Promise<string[]> {
+): Promise<Loss[]> {
   const uids = new Set(objects.map(({ metadata }) => metadata?.uid));
   const claims = await claimsIn(client, namespace);
   return claimLosses(client, await claimsDeletedWith(client, claims, ({ metadata }) => uids.has(metadata?.uid)));
@@ -107,18 +109,18 @@ async function ownedClaimLosses(
 export const deletionLosses = (
   client: ControlClient,
   target: ObjectReference & { readonly labelSelector?: string },
-): Promise<string[]> =>
+): Promise<Loss[]> =>
   checkLosses(async () => {
     const read = target.name === '' ? list(client, target) : Promise.all([get<KubernetesObject>(client, target)]);
     const objects = await ifReadable<readonly KubernetesObject[]>(read);
     if (!objects?.length) return [];
 
-    const losses: string[] = [];
+    const losses: Loss[] = [];
     for (const object of objects) {
       const [type = ''] = typedName(object).split('/');
       const search = own(lossesByType, type) ?? (() => workloadPodLosses(object));
       losses.push(...(await checkLosses(async () => search(client, object as never))));
     }
     losses.push(...(await checkLosses(() => ownedClaimLosses(client, objects, objects[0]?.metadata?.namespace))));
-    return [...new Set(losses)];
+    return [...new Map(losses.map((loss) => [textOfLoss(loss), loss])).values()];
   });

@@ -1,30 +1,33 @@
 // What is lost when a command ends pods.
-import { evictionLosses, staysWithNode, temporaryVolumesOf } from '../../daemon/apimachinery/balsa/pod-losses.ts';
+import { drainLosses, staysWithNode, temporaryVolumesOf } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, list, type ObjectReference, typedName } from '../objects/objects.ts';
-import { checkLosses, ifReadable } from './report.ts';
+import { checkLosses, ifReadable, type Loss, permanent } from './report.ts';
 
-export const drainLosses = (client: ControlClient, node: string): Promise<string[]> =>
-  checkLosses(async () => {
-    const fieldSelector = `spec.nodeName=${node}`;
-    const pods = await list<Pod>(client, { resource: 'pods', allNamespaces: true, fieldSelector });
-    return evictionLosses(pods.filter((pod) => !staysWithNode(pod)));
-  });
+export async function podsToEvict(client: ControlClient, node: string): Promise<Pod[]> {
+  const fieldSelector = `spec.nodeName=${node}`;
+  const pods = await list<Pod>(client, { resource: 'pods', allNamespaces: true, fieldSelector });
+  return pods.filter((pod) => !staysWithNode(pod));
+}
+
+export const nodePodLosses = (client: ControlClient, node: string): Promise<Loss[]> =>
+  checkLosses(async () =>
+    drainLosses(await podsToEvict(client, node)).map(({ text, flag }) => (flag === '' ? text : permanent(text))),
+  );
 
 /** For a command that deletes the pods of some claims, such as a move. */
-export const claimUserLosses = (
-  client: ControlClient,
-  namespace: string,
-  claims: readonly string[],
-): Promise<string[]> =>
+export const claimUserLosses = (client: ControlClient, namespace: string, claims: readonly string[]): Promise<Loss[]> =>
   checkLosses(async () => {
     const usesClaim = ({ spec }: Pod): boolean =>
       (spec.volumes ?? []).some((volume) => claims.includes(volume.persistentVolumeClaim?.claimName ?? ''));
     const pods = await list<Pod>(client, { resource: 'pods', namespace });
-    return evictionLosses(pods.filter(usesClaim));
+    // The server refuses a pod without a controller, unless the command has --force.
+    return drainLosses(pods.filter(usesClaim)).map(({ text, flag }) =>
+      flag === '--delete-emptydir-data' ? permanent(text) : text,
+    );
   });
 
 /** Names the files that a workload's pods take with them. Any other kind has none. */

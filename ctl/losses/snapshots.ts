@@ -1,8 +1,8 @@
 import type { ListSnapshotsResponse, SnapshotSchedule } from '../../proto/generated/balsa/control/v1/control.ts';
-import { nameList } from './report.ts';
+import { type Loss, nameList, permanent } from './report.ts';
 
 /** Names the snapshots that a new schedule deletes or leaves behind. `present` is the list of one server. */
-export function scheduleLosses(present: ListSnapshotsResponse, wanted: SnapshotSchedule): string[] {
+export function scheduleLosses(present: ListSnapshotsResponse, wanted: SnapshotSchedule): Loss[] {
   const { schedule, snapshots } = present;
   if (schedule === undefined || wanted.everySeconds === 0n) return [];
   if (schedule.directory !== wanted.directory)
@@ -13,6 +13,8 @@ export function scheduleLosses(present: ListSnapshotsResponse, wanted: SnapshotS
   const deleted = newestFirst.slice(wanted.keep - 1).map(({ path }) => path);
   if (snapshots.length <= wanted.keep) return [];
   return [
-    `with --keep ${wanted.keep}, the next snapshot deletes older ones on every server; on this one: ${nameList(deleted)}`,
+    permanent(
+      `with --keep ${wanted.keep}, the next snapshot deletes older ones on every server; on this one: ${nameList(deleted)}`,
+    ),
   ];
 }

@@ -6,8 +6,9 @@ import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.t
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, type ObjectReference, typedName } from '../objects/objects.ts';
 import { claimLosses, claimsIn } from './claims.ts';
+import { lossOfVolume } from './erased-volumes.ts';
 import { workloadPodLosses } from './pods.ts';
-import { checkLosses, ifReadable } from './report.ts';
+import { checkLosses, ifReadable, type Loss } from './report.ts';
 
 /** An object of any kind, with the fields that decide about data. */
 type Updated = KubernetesObject & {
@@ -20,7 +21,7 @@ function hasOrdinal({ spec }: Updated, ordinal: number): boolean {
   return ordinal >= start && ordinal < start + (spec?.replicas ?? 1);
 }
 
-async function scaledClaimLosses(client: ControlClient, before: Updated, after: Updated): Promise<string[]> {
+async function scaledClaimLosses(client: ControlClient, before: Updated, after: Updated): Promise<Loss[]> {
   if (after.spec?.persistentVolumeClaimRetentionPolicy?.whenScaled !== 'Delete') return [];
 
   const { name, namespace } = before.metadata ?? {};
@@ -32,13 +33,14 @@ async function scaledClaimLosses(client: ControlClient, before: Updated, after: 
   return claimLosses(client, claims);
 }
 
-function reclaimLosses(before: Updated, after: Updated): string[] {
+function reclaimLosses(before: Updated, after: Updated): Loss[] {
   const [was, becomes] = [before, after].map(({ spec }) => spec?.persistentVolumeReclaimPolicy);
   const isDeleted = was !== 'Delete' && becomes === 'Delete' && before.status?.phase === 'Released';
-  return isDeleted ? [`this deletes all data in the volume ${before.metadata?.name}, because its claim is gone`] : [];
+  const text = `this deletes all data in the volume ${before.metadata?.name}, because its claim is gone`;
+  return isDeleted ? [lossOfVolume(before as PersistentVolume, text)] : [];
 }
 
-export async function updateLosses(client: ControlClient, before: Updated, after: Updated): Promise<string[]> {
+export async function updateLosses(client: ControlClient, before: Updated, after: Updated): Promise<Loss[]> {
   const isScaledDown = (after.spec?.replicas ?? 1) < (before.spec?.replicas ?? 1);
   const endsPods = isScaledDown || !equalJson(before.spec?.template, after.spec?.template);
   return [
@@ -48,7 +50,7 @@ export async function updateLosses(client: ControlClient, before: Updated, after
   ];
 }
 
-export const scaleLosses = (client: ControlClient, reference: ObjectReference, replicas: number): Promise<string[]> =>
+export const scaleLosses = (client: ControlClient, reference: ObjectReference, replicas: number): Promise<Loss[]> =>
   checkLosses(async () => {
     const before = await ifReadable(get<Updated>(client, reference));
     return before ? updateLosses(client, before, { ...before, spec: { ...before.spec, replicas } }) : [];
@@ -65,7 +67,7 @@ function replicasIfOmitted({ metadata, spec }: Updated): number | undefined {
 }
 
 /** Reads only the two kinds whose update can delete a volume. The server names the fields that a manifest removes. */
-export const manifestLosses = (client: ControlClient, manifest: Updated, defaultNamespace: string): Promise<string[]> =>
+export const manifestLosses = (client: ControlClient, manifest: Updated, defaultNamespace: string): Promise<Loss[]> =>
   checkLosses(async () => {
     const [resource = '', name = ''] = typedName(manifest).split('/');
     if (resource !== 'statefulset.apps' && resource !== 'persistentvolume') return [];

@@ -1,7 +1,7 @@
 // `balsactl node drain --dry-run`: what the loss of a node would take down, and why. It only reads.
 
 import type { Command } from 'commander';
-import { evictionLosses } from '../../daemon/apimachinery/balsa/pod-losses.ts';
+import { drainLosses } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import { isPodActive, isPodReady } from '../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../daemon/apimachinery/label-selector.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
@@ -165,8 +165,8 @@ export function lossesOn(node: Node, facts: Facts, { fastFailover, onlyImages, l
     const readyElsewhere = readyByController.get(controllerOf(pod)?.uid)?.length ?? 0;
     return { pod: keyOf(pod), returns, reason, message, readyElsewhere };
   });
-  const files = evictionLosses(leaving.filter(controllerOf)).map(
-    (message): Warning => ({ reason: 'TemporaryFiles', message }),
+  const files = drainLosses(leaving.filter(controllerOf)).map(
+    ({ text }): Warning => ({ reason: 'TemporaryFiles', message: text }),
   );
   return {
     pods: pods.sort(worstFirst),

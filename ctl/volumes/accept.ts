@@ -1,6 +1,5 @@
 import { podsUsing } from '../../daemon/apimachinery/claim-users.ts';
 import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import { errorMessage } from '../../daemon/lib/errors.ts';
 import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/local-path/rules/operation.ts';
 import { isReplicated, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
 import {
@@ -10,6 +9,7 @@ import {
   makeRequestAnnotation,
 } from '../../daemon/local-path/rules/volume.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { type ConfirmFlags, checkLosses, confirmLosses, type Loss, permanent } from '../losses/report.ts';
 import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { changeImport, waitForImport } from './imports.ts';
@@ -18,18 +18,15 @@ import { isSecondCopy, listVolumes, notFound, volumeRows } from './volume-rows.t
 import { waitForNode } from './wait-for-node.ts';
 
 /** A running pod keeps the directory that it has mounted, even if that was moved or its disk was detached. */
-async function warnOfRunningPods(client: ControlClient, { spec }: PersistentVolume): Promise<void> {
-  const { namespace = '', name = '' } = spec.claimRef ?? {};
-  const pods = await list<Pod>(client, { resource: 'pods', namespace }).catch((error: unknown) => {
-    process.stderr.write(`Warning: cannot check for pods that still run on the volume: ${errorMessage(error)}\n`);
-    return [];
+const runningPodLosses = (client: ControlClient, { spec }: PersistentVolume): Promise<Loss[]> =>
+  checkLosses(async () => {
+    const { namespace = '', name = '' } = spec.claimRef ?? {};
+    const users = podsUsing(await list<Pod>(client, { resource: 'pods', namespace }), name);
+    const loss = "If its directory is no longer at the volume's path, all that it writes is lost at its next start";
+    return users
+      .filter(({ status }) => status?.phase === 'Running')
+      .map(({ metadata }) => permanent(`pod ${namespace}/${metadata.name} still runs. ${loss}: stop it first`));
   });
-  for (const { metadata, status } of podsUsing(pods, name))
-    if (status?.phase === 'Running')
-      process.stderr.write(
-        `Warning: pod ${namespace}/${metadata.name} still runs. If its directory is no longer at the volume's path, all that it writes is lost at its next start: stop it now\n`,
-      );
-}
 
 /** Until its first copy is set up, a replicated volume is an ordinary one, which can be missing like any other. */
 function requireNoCopies(volume: PersistentVolume, node = '<node>'): void {
@@ -48,7 +45,7 @@ export async function accept(
   client: ControlClient,
   name: string,
   seconds: number,
-  flags: OutputFlags & { node?: string },
+  flags: OutputFlags & ConfirmFlags & { node?: string },
 ): Promise<void> {
   const volumes = await listVolumes(client);
   const volume = volumes.find(({ metadata }) => metadata.name === name);
@@ -75,7 +72,7 @@ export async function accept(
   if (operation !== undefined && operation.type !== 'Backup')
     throw new Error(`${name} ${describeOperation(operation)}: wait, or balsactl volume cancel`);
   if (!isMissing(volume)) throw new Error(`${local.node} does not report ${name} as missing: nothing was changed`);
-  await warnOfRunningPods(client, volume);
+  await confirmLosses(await runningPodLosses(client, volume), flags);
   const annotations = { [makeRequestAnnotation]: String(acceptRequestFor(volume)) };
   const change = { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations } };
   const target = { resource: 'persistentvolumes', name, namespace: '' };

@@ -12,7 +12,7 @@ import {
   type ControlClient,
   PatchRequest_Type,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { warnOfLosses } from '../losses/report.ts';
+import { type ConfirmFlags, confirmLosses, permanent, warnOfLosses } from '../losses/report.ts';
 import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 
@@ -62,7 +62,7 @@ export async function remove(
   client: ControlClient,
   name: string,
   seconds: number,
-  flags: OutputFlags & { node?: string },
+  flags: OutputFlags & ConfirmFlags & { node?: string },
 ): Promise<void> {
   const volumes = await listVolumes(client);
   const rows = (await volumeRows(client, volumes)).filter((one) => one.volume === name && one.status !== 'Leftover');
@@ -80,7 +80,8 @@ export async function remove(
   if (['Orphaned', 'Split', 'Incoming'].includes(row.status) && volume !== undefined)
     throw new Error(`a PersistentVolume ${name} has another directory: remove ${row.path} on ${row.node}`);
   if (volume !== undefined && isSecondCopy(row)) {
-    warnOfLosses([`this deletes the copy in ${row.path} on ${row.node}, with any files that the volume lacks`]);
+    const loss = `this deletes the copy in ${row.path} on ${row.node}, with any files that the volume lacks`;
+    await confirmLosses([permanent(loss)], flags);
     await discardCopy(client, volume, row, seconds);
   } else {
     await requestRemoval(client, row, volumes);

@@ -23,7 +23,7 @@ export function writtenVolumesOf(spec: PodSpec | undefined): Volume[] {
 const pathsWithoutData =
   /^\/(dev|proc|sys|lib\/modules|usr\/share\/zoneinfo|etc\/(localtime|timezone|machine-id)|(var\/)?run\/(dbus|udev|containerd|systemd))(\/|$)|\.sock(et)?$/;
 
-function holdsData({ hostPath, ephemeral }: Volume): boolean {
+export function holdsData({ hostPath, ephemeral }: Volume): boolean {
   if (hostPath === undefined) return ephemeral === undefined;
   if (hostPath.type === 'Socket' || hostPath.type === 'CharDevice') return false;
   return hostPath.type === 'BlockDevice' || !pathsWithoutData.test(hostPath.path);

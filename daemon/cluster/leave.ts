@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { NodesClient, type RemoveNodeStep } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { externalAddressesOn } from '../apimachinery/balsa/server-addresses.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import { createHttpsClient } from '../client/https-client.ts';
@@ -12,6 +12,7 @@ import { hostOf, httpsUrl } from '../lib/host-port.ts';
 import { anyOf } from '../transport/grpc/any-address.ts';
 import { type ControlAccess, controlAccess } from '../transport/grpc/control-access.ts';
 import { originOf } from '../transport/http/proxy-environment.ts';
+import { type DepartureFlags, removeWithConsent } from './control/confirm-departure.ts';
 import { apiServersOf } from './join/api-servers.ts';
 import { readMembership } from './join/membership-file.ts';
 import { reachableServers } from './join/reachable-servers.ts';
@@ -45,18 +46,28 @@ async function removedBy(
   server: string,
   config: Config,
   { credentials, options }: ControlAccess,
-  force: boolean,
+  flags: DepartureFlags,
   say: (text: string) => void,
 ): Promise<boolean> {
   const api = originOf(new URL(server));
   const client = new NodesClient(anyOf([{ host: api.host, port: config.controlPort }, api]), credentials, options);
   let hasBegun = false;
   try {
-    for await (const step of client.remove({ node: config.nodeName, drainSeconds, refuseWithVolumes: false, force })) {
-      const { text, isWaiting } = step as RemoveNodeStep;
-      hasBegun ||= !isWaiting;
-      say(text);
-    }
+    const request = {
+      node: config.nodeName,
+      drainSeconds,
+      refuseWithVolumes: !flags.leaveVolumes,
+      force: flags.force === true,
+      stopsAtLosses: true,
+    };
+    await removeWithConsent(
+      (accepted) => client.remove({ ...request, accepted }),
+      flags,
+      ({ text, isWaiting }) => {
+        hasBegun ||= !isWaiting;
+        say(text);
+      },
+    );
     return true;
   } catch (error) {
     const { code, details, message } = error as ServiceError;
@@ -73,10 +84,10 @@ async function removedBy(
 
 /**
  * Takes this node out of its cluster for good: its pods go elsewhere, a server hands over its part in the store, and the daemon
- * that runs here ends. With `force`, it does not wait until the node may go. `say` is told of each step. Throws an Error that
+ * that runs here ends. `say` is told of each step. Throws an Error that
  * says what stands against it.
  */
-export async function leave(config: Config, force: boolean, say: (text: string) => void): Promise<void> {
+export async function leave(config: Config, flags: DepartureFlags, say: (text: string) => void): Promise<void> {
   // A server's credentials could remove any node. The name is not adopted, because this may be a clone of that node.
   const name = certifiedNodeName(config.dataDir) ?? config.nodeName;
   if (name !== config.nodeName)
@@ -95,11 +106,11 @@ export async function leave(config: Config, force: boolean, say: (text: string) 
   const servers = await otherServers(config, { ca, ...asking });
   if (servers.length === 0)
     throw new Error(
-      'this is the only server: the cluster would end with it. To stop it, stop balsad; to give it up, save a snapshot and run balsad --clean --keep-volumes',
+      'this is the only server: the cluster would end with it. To stop it, stop balsad; to give it up, run balsad --clean --keep-volumes',
     );
   const access = controlAccess({ ca, ...pair });
   let isRemoved = false;
-  for (const server of servers) isRemoved ||= await removedBy(server, config, access, force, say);
+  for (const server of servers) isRemoved ||= await removedBy(server, config, access, flags, say);
   if (!isRemoved)
     throw new Error(`no other server answers (${servers.join(', ')}), and this node cannot remove itself`);
   markRemoved(config.dataDir);

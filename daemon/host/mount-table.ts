@@ -89,6 +89,12 @@ export async function mountAt(path: string): Promise<MountPoint | undefined> {
   return (await mountPoints()).findLast((mount) => mount.path === real);
 }
 
+const sharedFileSystems =
+  /^(nfs4?|cifs|smb3|ceph|9p|virtiofs|vboxsf|gfs2|ocfs2|lustre|beegfs|gpfs|fuse\.(glusterfs|ceph-fuse|sshfs|juicefs|mfs|seaweedfs|rclone|s3fs))$/;
+
+/** Whether several hosts can mount a file system of this type at once. */
+export const isSharedFileSystem = (type: string): boolean => sharedFileSystems.test(type);
+
 /** The mount that holds a real path. */
 export const mountOf = async (real: string): Promise<MountPoint | undefined> =>
   (await mountPoints())

@@ -4,7 +4,7 @@ import t from 'tap';
 import { loadOrCreatePki, writePair } from '../cluster/pki/pki.ts';
 import { configFromArguments } from '../config/config.ts';
 import { createCa } from '../transport/tls/certificate.ts';
-import { confirmFiles, findAdministratorFiles, moveCasAside } from './clean-files.ts';
+import { describeFilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
 
 t.test("what balsad has not made is the administrator's, at any depth that the manual names", async (t) => {
   const root = realpathSync(t.testdir({ images: {}, manifests: {}, containerd: { 'certs.d': {} } }));
@@ -49,9 +49,7 @@ t.test("what balsad has not made is the administrator's, at any depth that the m
   );
 });
 
-t.test('the files that go are named even if nothing is asked', async (t) => {
-  const stderr = t.capture(process.stderr, 'write', () => true);
-  await confirmFiles({ kept: [], movedAside: [], links: [], deleted: ['/data/manifests/a.yaml'] }, true);
-  stderr.restore();
-  t.match(stderr.args().join(''), /^--clean deletes these files .*:\n {2}\/data\/manifests\/a\.yaml/);
+t.test('the files that go are named', async (t) => {
+  const text = describeFilePlan({ kept: [], movedAside: [], links: [], deleted: ['/data/manifests/a.yaml'] });
+  t.match(text, /^--clean deletes these files .*:\n {2}\/data\/manifests\/a\.yaml/);
 });

@@ -1,8 +1,7 @@
 // The files in a data directory that balsad could not recreate after `--clean`.
 
-import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { createInterface } from 'node:readline/promises';
 import { timeInName } from '../cluster/backup/snapshot-directory.ts';
 import { foreignPkiFiles, suppliedCaFiles } from '../cluster/pki/foreign-files.ts';
 import { makeDurableDirectory, renameDurably } from '../lib/replace-file.ts';
@@ -92,38 +91,15 @@ const headings: Readonly<Record<keyof FilePlan, string>> = {
   deleted: '--clean deletes these files (--keep-volumes keeps them)',
 };
 
-/** Scripts that run `--clean` on a terminal expect no question where there is no volume, so this question times out. */
-const answerTimeoutMs = 15_000;
-
-/** Reading the terminal would suspend such a process, as under `timeout`. */
-function isInBackground(): boolean {
-  const stat = readFileSync('/proc/self/stat', 'utf8');
-  const [, , group, , , foregroundGroup] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return group !== foregroundGroup;
-}
-
 function describe(path: string): string {
   const note = notes.find(([name]) => name.test(basename(path)))?.[1];
   return `  ${path.replace(/\p{Cc}/gu, '?')}${note === undefined ? '' : ` (${note})`}\n`;
 }
 
-/** Names the files. On a terminal it asks before any is deleted, or if there is a `warning`, and throws if the answer is no. */
-export async function confirmFiles(plan: FilePlan, isConfirmed: boolean, warning?: string): Promise<void> {
-  const { stdin: input, stderr: output } = process;
-  for (const [kind, heading] of Object.entries(headings)) {
-    const paths = plan[kind as keyof FilePlan];
-    if (paths.length > 0) output.write(`${heading}:\n${paths.map(describe).join('')}`);
-  }
-  if (warning !== undefined) output.write(`Warning: ${warning}\n`);
-  if (plan.deleted.length === 0 && warning === undefined) return;
-  if (isConfirmed || !input.isTTY || !output.isTTY || isInBackground()) return;
-  const prompt = createInterface({ input, output, terminal: false });
-  const timer = setTimeout(() => prompt.close(), answerTimeoutMs);
-  const question =
-    warning === undefined ? 'Delete them? Without an answer they go' : 'Continue? Without an answer it does';
-  output.write(`${question} in ${answerTimeoutMs / 1000} s. [Y/n] `);
-  const { value: answer = '' } = await prompt[Symbol.asyncIterator]().next();
-  clearTimeout(timer);
-  prompt.close();
-  if (!/^(y(es)?)?$/i.test(answer.trim())) throw new Error('--clean: cancelled, nothing was changed');
-}
+export const describeFilePlan = (plan: FilePlan): string =>
+  Object.entries(headings)
+    .map(([kind, heading]) => {
+      const paths = plan[kind as keyof FilePlan];
+      return paths.length === 0 ? '' : `${heading}:\n${paths.map(describe).join('')}`;
+    })
+    .join('');

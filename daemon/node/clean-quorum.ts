@@ -16,13 +16,15 @@ async function countVoters(directory: string): Promise<number> {
   }
 }
 
+export const isMemberOfStore = (dataDir: string): boolean =>
+  !wasRemoved(dataDir) && existsSync(join(dataDir, 'store/db'));
+
 /** Returns a warning, unless the node has no store, has left its cluster, or is its only server. */
 export async function quorumWarning(dataDir: string): Promise<string | undefined> {
-  const directory = join(dataDir, 'store/db');
-  if (wasRemoved(dataDir) || !existsSync(directory)) return undefined;
+  if (!isMemberOfStore(dataDir)) return undefined;
   let voters: number;
   try {
-    voters = await countVoters(directory);
+    voters = await countVoters(join(dataDir, 'store/db'));
   } catch (error) {
     return `If the cluster has other servers, this one counts for their quorum until you run balsactl node remove there. Its store cannot tell: ${errorMessage(error)}`;
   }

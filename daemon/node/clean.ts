@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import type { Command } from 'commander';
 import { claimDataFormat, hasDataFormat } from '../cluster/data-format.ts';
 import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
+import { wasRemoved } from '../cluster/left-cluster.ts';
 import { readRememberedSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
 import { usesOwnContainerd } from '../config/runtime-options.ts';
@@ -14,15 +15,17 @@ import { namesIn, removeTree } from '../host/files.ts';
 import { isBelow, isMountPoint, mountsBelow, unmountBelow } from '../host/mount-table.ts';
 import { removeAllPods } from '../kubelet/containerd.ts';
 import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
+import { importRecordFile, uploadedNames } from '../kubelet/images/imported-images.ts';
 import { removePodLogs } from '../kubelet/pod-logs.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import { readRuntimeRecord } from '../kubelet/runtime-record.ts';
-import { ifMissing } from '../lib/errors.ts';
+import { confirm } from '../lib/confirm.ts';
+import { errorMessage, ifMissing } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/address-holder.ts';
 import {
-  confirmVolumes,
   defaultVolumesDirectory,
+  describeVolumePlan,
   interruptedBackupsOf,
   loadStopCopies,
   planVolumes,
@@ -32,8 +35,8 @@ import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
 import { ownCniConfigPath, writeLoopbackCniConfig } from '../network/cni-config.ts';
 import { removeNetwork } from '../network/network.ts';
 import { removeProxyRules } from '../proxy/proxy.ts';
-import { confirmFiles, type FilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
-import { quorumWarning } from './clean-quorum.ts';
+import { describeFilePlan, type FilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
+import { isMemberOfStore, quorumWarning } from './clean-quorum.ts';
 import { ownEntries, sharedDirectories } from './data-directory.ts';
 import { hasOwnContainerd, podUidsOf, resumeContainerd, withRuntime } from './resume-runtime.ts';
 import { findRunRecord } from './run-record.ts';
@@ -46,10 +49,11 @@ export const addCleanOptions = (command: Command): Command =>
       "stop this node's pods, undo its changes to the host and delete its data, then exit; volumes are deleted too, unless you add --keep-volumes",
     )
     .option('--keep-volumes', 'with --clean: keep local-path volumes, snapshots and your own files')
-    .option('--yes', 'with --clean: do not ask before deleting volumes and files')
-    .hook('preAction', () => {
+    .option('--yes', 'with --clean or leave: do not ask before deleting what cannot be had back')
+    .hook('preAction', (_, action) => {
       const { clean: isClean, keepVolumes, yes } = command.opts();
-      if (!isClean && (keepVolumes || yes)) command.error('error: --keep-volumes and --yes need --clean');
+      if (!isClean && (keepVolumes || (yes && action.name() !== 'leave')))
+        command.error('error: --keep-volumes and --yes need --clean');
     });
 
 /** These alone need no mark that the directory is balsad's. */
@@ -164,6 +168,48 @@ async function planFiles({ dataDir, runDir, podLogsDir }: Config, keepAll: boole
   return { kept: files.filter(stays), movedAside: [], deleted, links };
 }
 
+/** A node that has left has handed its images on. */
+function imageWarning(dataDir: string): string | undefined {
+  if (wasRemoved(dataDir)) return undefined;
+  try {
+    const names = uploadedNames(importRecordFile(dataDir));
+    return names.length === 0 ? undefined : `These imported images go, and may be nowhere else: ${names.join(', ')}`;
+  } catch (error) {
+    return `Imported images may go: ${errorMessage(error)}`;
+  }
+}
+
+/** Names what goes, and asks if any of it cannot be had back. Returns the files that it has added, which must stay. */
+async function confirmClean(
+  config: Config,
+  logger: Logger,
+  plan: { readonly text: string; readonly deletesData: boolean; readonly keepsAll: boolean; readonly yes: boolean },
+): Promise<string[]> {
+  const { dataDir } = config;
+  const ofQuorum = await quorumWarning(dataDir);
+  const isOnlyServer = ofQuorum === undefined && isMemberOfStore(dataDir);
+  const storeLoss = "This is the cluster's only server, so all its objects and Secrets go";
+  const ask = async (warnings: readonly string[], hasOtherLosses = false): Promise<void> => {
+    for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
+    if (!plan.yes && (hasOtherLosses || warnings.length > 0)) await confirm('This cannot be undone. Go on?');
+  };
+
+  process.stderr.write(plan.text);
+  const ofStore = isOnlyServer && !plan.keepsAll ? `${storeLoss} (--keep-volumes saves a snapshot)` : ofQuorum;
+  await ask([ofStore ?? [], imageWarning(dataDir) ?? []].flat(), plan.deletesData);
+  if (!isOnlyServer || !plan.keepsAll) return [];
+
+  try {
+    // The import is dynamic, so that an agent does not load RocksDB.
+    const path = await (await import('./clean-snapshot.ts')).saveLastSnapshot(config, logger);
+    process.stderr.write(`The cluster is saved in ${path}, with its keys and Secrets\n`);
+    return [join(await realPathOf(dataDir), 'snapshots')];
+  } catch (error) {
+    await ask([`${storeLoss}. No snapshot could be saved: ${errorMessage(error)}`]);
+    return [];
+  }
+}
+
 /**
  * Undoes everything balsad did to this host: stops and removes its pods, ends its containerd, takes its rules, interfaces and
  * mounts away and deletes its state. Refuses a directory that holds no state of ours, so that a slip of the pen costs nothing.
@@ -177,13 +223,13 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   if (!ours && (await namesIn(dataDir)).some((name) => !leftovers.includes(name)))
     throw new Error(`--clean: ${dataDir} holds files but no state of balsad: not touched`);
   await refuseSharedDirectory(kubeletLinkOf(dataDir));
-  const [keepsAll, isConfirmed] = [flags['keepVolumes'] === true, flags['yes'] === true];
+  const [keepsAll, yes] = [flags['keepVolumes'] === true, flags['yes'] === true];
   const root = await realPathOf(dataDir);
   const volumes = await planVolumes(root, keepsAll);
   const files = await planFiles(config, keepsAll);
-  // The question about volumes covers the files too.
-  await confirmFiles(files, isConfirmed || volumes.deleted.length > 0, await quorumWarning(dataDir));
-  await confirmVolumes(volumes, isConfirmed);
+  const text = describeFilePlan(files) + describeVolumePlan(volumes);
+  const deletesData = files.deleted.length + volumes.deleted.length > 0;
+  const saved = await confirmClean(config, logger, { text, deletesData, keepsAll, yes });
   // First: without its daemon, Multus would not take the pods' host ports away.
   await withdrawFromCniAddOns(config);
   const { stopCopiesAfter } = await loadStopCopies();
@@ -201,7 +247,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
     await rmdir(join(dataDir, name)).catch((error: NodeJS.ErrnoException) => {
       if (!['ENOENT', 'ENOTEMPTY', 'ENOTDIR', 'EBUSY'].includes(error.code ?? '')) throw error;
     });
-  const kept = [...files.kept, ...moveCasAside(root, files.movedAside)];
+  const kept = [...files.kept, ...saved, ...moveCasAside(root, files.movedAside)];
   await unlinkKubeletDirectory(kubeletLinkOf(dataDir));
   await removeState(dataDir, volumes.kept, undefined, kept);
   await removeState(runDir, volumes.kept, (name) => runEntries.test(name), kept);

@@ -19,7 +19,13 @@ function addSubcommands(command: Command, warn: Warn, onFlags: (flags: Flags) =>
 
   addConfigOptions(command.command('leave'), warn)
     .description('Takes this node out of its cluster for good. Its pods move to other nodes, and its balsad stops.')
-    .option('--force', 'do not wait until its replicated volumes can do without this node')
+    .option(
+      '--force',
+      'do not wait until its replicated volumes can do without this node; also delete pods without a controller',
+    )
+    .option('--delete-emptydir-data', 'also delete the files in emptyDir volumes')
+    .option('--leave-volumes', 'leave even if this node has volumes; their data stays on its disk')
+    .option('--yes', 'do not ask before pods, files or images are lost')
     .exitOverride()
     .action((own: Flags) => {
       onFlags({ ...command.opts(), ...own, leave: true });

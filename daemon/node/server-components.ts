@@ -149,6 +149,7 @@ export const controlComponents = {
   }),
   'control-access': on('server', {
     needs: ['store', 'api'],
+    reads: ['servingApi'],
     writes: ['removal', 'kubeletDialer'],
     start: fromServer(({ control }) => control.provideApi),
   }),

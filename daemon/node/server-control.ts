@@ -60,12 +60,14 @@ const serverOf = (
   isApiReady: () => state.servingApi?.isReady() === true,
 });
 
+function servingApiIn({ servingApi }: { readonly servingApi: ServingApi | undefined }): ServingApi {
+  if (servingApi === undefined) throw apiError('ServiceUnavailable', 'the API server is restarting');
+  return servingApi;
+}
+
 function administratorCaller(name: string, state: { readonly servingApi: ServingApi | undefined }): RestCaller {
   const user = authenticated({ ...administrator, name });
-  return inProcessCaller(user, () => {
-    if (state.servingApi === undefined) throw apiError('ServiceUnavailable', 'the API server is restarting');
-    return state.servingApi.connect({ user });
-  });
+  return inProcessCaller(user, () => servingApiIn(state).connect({ user }));
 }
 
 export function startHealthMonitor(
@@ -150,14 +152,20 @@ export function startEarlyControl(
 /** Gives the API to the control server and the snapshot schedule, which start without it. */
 export function provideApi(
   { store, api }: NodeNeeds<'store' | 'api'>,
-  { config, state, onStop }: NodeContext<never, 'removal' | 'kubeletDialer'>,
+  { config, state, onStop }: NodeContext<'servingApi', 'removal' | 'kubeletDialer'>,
 ): void {
+  const serving = (): ServingApi => servingApiIn(state);
   state.removal = {
     client: api.clientFor(administrator),
     store: store.running,
     forgetServer: (address) => api.forgetServer(address),
     ownName: config.nodeName,
     fastFailover: config.fastFailover,
+    images: {
+      list: async (node, signal) => (await import('./server-image-copy.ts')).listImagesOn(serving(), node, signal),
+      copy: async (transfer, signal) => (await import('./server-image-copy.ts')).copyImage(serving(), transfer, signal),
+    },
+    unsharedBackupDirectory: async () => (await import('./server-backup-directory.ts')).unsharedBackupDirectory(config),
   };
   state.kubeletDialer = api.kubeletDialer;
   onStop(() => {

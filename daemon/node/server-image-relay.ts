@@ -30,6 +30,11 @@ import { errorMessage } from '../lib/errors.ts';
 import { textChunks } from '../transport/http/client.ts';
 import { administrator } from './identities.ts';
 
+export interface ImageSourceAccess {
+  readonly api: Pick<ServingApi, 'connect'>;
+  readonly signal: AbortSignal;
+}
+
 interface Relay {
   readonly api: ServingApi;
   readonly client: ApiClient;
@@ -47,7 +52,7 @@ function ifNotFound(error: unknown): undefined {
   throw error;
 }
 
-async function askKubelet({ api, signal }: Relay, node: string, query: Record<string, string>) {
+export async function askImageSource({ api, signal }: ImageSourceAccess, node: string, query: Record<string, string>) {
   if (!/^[a-z0-9][a-z0-9.-]*$/.test(node)) throw apiError('BadRequest', 'the source is not the name of a node');
   const caller = inProcessCaller(administrator, () => api.connect({ user: administrator }));
   try {
@@ -59,8 +64,8 @@ async function askKubelet({ api, signal }: Relay, node: string, query: Record<st
   }
 }
 
-async function offerOf(relay: Relay, node: string, image: string): Promise<ImageOffer | undefined> {
-  const body = await askKubelet(relay, node, { image });
+export async function offerOf(relay: ImageSourceAccess, node: string, image: string): Promise<ImageOffer | undefined> {
+  const body = await askImageSource(relay, node, { image });
   let text = '';
   for await (const chunk of textChunks(body, maxMessageBytes)) text += chunk;
 
@@ -124,7 +129,7 @@ async function answer(relay: Relay, node: string, exchange: Exchange): Promise<v
   const offer = await offerOf(relay, blob.node, image);
   if (!offer?.grants.some((grant) => grants.includes(grant)))
     throw apiError('Forbidden', 'it has no such image that this pod may use');
-  const content = await askKubelet(relay, blob.node, { image, id: offer.id, digest: blob.digest });
+  const content = await askImageSource(relay, blob.node, { image, id: offer.id, digest: blob.digest });
   const response = exchange.stream(200, { 'Content-Type': 'application/octet-stream' });
   for await (const chunk of content) if (!response.write(chunk)) await response.drained();
   response.end();

@@ -28,6 +28,7 @@
     has_answer: "{{ 'obstacles' in balsa_dry_run.stdout | from_json }}"
     obstacles: "{{ (balsa_dry_run.stdout | from_json).obstacles | default([]) }}"
     is_forced: "{{ has_answer | bool and hostvars[server].balsa_force | default(false) | bool }}"
+    emptydir_flag: "{{ '--delete-emptydir-data' if hostvars[server].balsa_delete_emptydir_data | default(false) | bool else '' }}"
     # A single node's pods have nowhere to go. A cordoned node is drained too: a drain that failed leaves it cordoned.
     is_drained: "{{ nodes | length > 1 and own_nodes | length == 1 }}"
   tasks:
@@ -78,10 +79,10 @@
           Check that the host has joined this cluster, or leave it out with --limit.
         quiet: true
 
-    - name: Refuse to delete a pod that no controller would create again
+    - name: Refuse to delete a pod without a controller, or emptyDir data without -e balsa_delete_emptydir_data=true
       ansible.builtin.shell: >-
         /opt/balsa/current/fallback/kubectl --kubeconfig {{ kubeconfig | quote }}
-        drain {{ node | quote }} --dry-run=client --ignore-daemonsets --delete-emptydir-data </dev/null
+        drain {{ node | quote }} --dry-run=client --ignore-daemonsets {{ emptydir_flag }} </dev/null
       delegate_to: "{{ server }}"
       when: is_drained | bool
       changed_when: false
@@ -111,7 +112,8 @@
 
     - name: Drain the node
       ansible.builtin.shell: >-
-        {{ balsactl }} node drain {{ node | quote }} --timeout 5m {{ '--force' if is_forced | bool else '' }} </dev/null
+        {{ balsactl }} node drain {{ node | quote }} --timeout 5m {{ '--force' if is_forced | bool else '' }}
+        {{ emptydir_flag }} </dev/null
       delegate_to: "{{ server }}"
       when: is_drained | bool
       changed_when: true

@@ -339,6 +339,16 @@ function testReboots(t: Test, lab: Lab): void {
     t.match(forced.output, 'Not checked whether the node may go now');
   });
 
+  t.test('emptyDir data is deleted only with balsa_delete_emptydir_data', async (t) => {
+    setNodes(nodeOf('s1', s1), nodeOf('a1', a1));
+    for (const allows of [false, true]) {
+      const { calls } = await run('reboot.yml', {
+        flags: ['--limit', a1.address, '-e', `balsa_delete_emptydir_data=${allows}`],
+      });
+      t.equal(calls.filter((call) => call.includes('[--delete-emptydir-data]')).length, allows ? 2 : 0);
+    }
+  });
+
   t.test('a failed drain stops the run', async (t) => {
     setNodes(nodeOf('s1', s1), nodeOf('a1', a1));
     const failed = await run('reboot.yml', { failing: '\\[--timeout\\]' });

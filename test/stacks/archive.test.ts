@@ -298,11 +298,13 @@ await t.test('rejoin stops and starts the service, and makes the agent a server'
 });
 
 await t.test('uninstall keeps the data, and with --clean leaves only the options', { timeout }, async (t) => {
-  await two.sh('balsactl uninstall --clean && rm /etc/default/balsad');
+  await two.sh('balsactl uninstall --clean --yes && rm /etc/default/balsad');
   t.equal(await footprint(two), untouched);
   t.equal(await two.sh("find /proc/[0-9]*/exe -maxdepth 0 -lname '*/opt/balsa/*' 2>/dev/null || true"), '');
   t.equal(await two.sh('ls -A /var/lib/balsa 2>/dev/null || true'), '');
 
+  t.match(await one.try('balsactl uninstall --clean'), { code: 1, output: /add --yes.*still installed/s });
+  await one.sh('systemctl is-enabled balsad && systemctl start balsad');
   await one.sh('echo mine >/opt/balsa/notes && balsactl uninstall');
   t.equal(await one.sh('ls -A /opt/balsa'), 'notes');
   await one.sh(install);

@@ -15,7 +15,7 @@ interface Plan {
   readonly retire: readonly string[];
 }
 
-const draftOf = (dataDir: string): string => join(dataDir, 'restoring');
+export const draftOf = (dataDir: string): string => join(dataDir, 'restoring');
 const planOf = (dataDir: string): string => join(draftOf(dataDir), 'plan.json');
 const isThere = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 

@@ -8,7 +8,6 @@ import {
 import { apiError, isApiError, isTooLate, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isAgreedDown } from '../../apimachinery/balsa/node-loss.ts';
 import { adviceWithPeers, applicationWithPeers, lookupAmong } from '../../apimachinery/balsa/operators.ts';
-import { evictionLosses } from '../../apimachinery/balsa/pod-losses.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
@@ -25,9 +24,12 @@ import { type ClusterStore, isExternal } from '../cluster-store.ts';
 import { revokeCertificatesOf } from '../pki/removed-nodes.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
 import { isAdministrator, isNode } from './call-adapters.ts';
+import { unacceptedLosses } from './confirm-departure.ts';
 import { drain } from './drain.ts';
 import { endMembership } from './members.ts';
-import { delaysCordon, describeObstacles, obstaclesToLeaving, podsToEvict } from './node-obstacles.ts';
+import { delaysCordon, describeObstacles, obstaclesToLeaving } from './node-obstacles.ts';
+import { findOnlyImages, type NodeImageAccess } from './only-images.ts';
+import { copyImages, fileLosses, imageLosses, repositoryLoss } from './removal-losses.ts';
 
 export interface NodeRemoval {
   /** May do everything. */
@@ -38,6 +40,8 @@ export interface NodeRemoval {
   /** The node that this server is. */
   readonly ownName: string;
   readonly fastFailover: boolean;
+  readonly images: NodeImageAccess;
+  readonly unsharedBackupDirectory: () => Promise<string | undefined>;
 }
 
 /** How often a Node object is looked for that its kubelet may have made again before it was refused. */
@@ -129,7 +133,7 @@ async function* waitUntilNodeMayGo(
 ): AsyncGenerator<RemoveNodeStep> {
   const first = await obstaclesToRemoval(removal, name);
   for (const { message } of first)
-    yield { text: `${message}; the removal waits up to ${drainSeconds} s for that`, isWaiting: true };
+    yield { text: `${message}; the removal waits up to ${drainSeconds} s for that`, isWaiting: true, flag: '' };
 
   const last = await pollUntil((index) => (index === 0 ? first : obstaclesToRemoval(removal, name)), {
     intervalMs: obstaclePollMs,
@@ -140,7 +144,31 @@ async function* waitUntilNodeMayGo(
   refuseIfNeeded(name, last);
 }
 
-const done = (text: string): RemoveNodeStep => ({ text, isWaiting: false });
+const done = (text: string): RemoveNodeStep => ({ text, isWaiting: false, flag: '' });
+
+/**
+ * Copies the images that only the node has, and names what the cluster loses all the same. Returns false if the user has
+ * to accept a loss first. The pods and files of a node that is down are out of reach already, so they are only named.
+ */
+async function* settleLosses(
+  removal: NodeRemoval,
+  { node: name, drainSeconds, stopsAtLosses, accepted }: RemoveNodeRequest,
+  { node, isServer }: { readonly node: Node | undefined; readonly isServer: boolean },
+  signal: AbortSignal,
+): AsyncGenerator<RemoveNodeStep, boolean> {
+  const { client, images } = removal;
+  const only = node ? await retryOnSlowStore(() => findOnlyImages(client, images, node, signal)) : [];
+  const ofImages = imageLosses(drainSeconds === 0 ? only : yield* copyImages(images, name, only, signal));
+
+  const directory = isServer ? await removal.unsharedBackupDirectory() : undefined;
+  const ofFiles = [...(await fileLosses(client, name, node)), ...(directory ? [repositoryLoss(directory)] : [])];
+
+  const isDown = node !== undefined && !isNodeReady(node);
+  const stopping = stopsAtLosses ? unacceptedLosses([...(isDown ? [] : ofFiles), ...ofImages], accepted) : [];
+  for (const loss of [...ofFiles, ...ofImages])
+    yield { text: loss.text, isWaiting: true, flag: stopping.includes(loss) ? loss.flag : '' };
+  return stopping.length === 0;
+}
 
 /**
  * The pod garbage collector would wait for a minute, in case the Node comes back. A removed node cannot come back, and
@@ -157,7 +185,7 @@ async function* deletePodsOfDeadNode(client: ApiClient, name: string): AsyncGene
   }
 }
 
-/** Takes a node out of the cluster for good, dead or alive; yields what has been done. `signal` ends only its first wait. */
+/** Takes a node out of the cluster for good, dead or alive; yields what has been done. `signal` ends only what comes before the first change. */
 export async function* removeNode(
   removal: NodeRemoval,
   caller: Identity,
@@ -189,19 +217,18 @@ export async function* removeNode(
     const ofPeers = isNodeReady(node) ? [] : await retryOnSlowStore(() => adviceOnPeers(client, name, volumes));
     throw strandingRefusal(name, node, volumes, new Map([...ofPeers, ...advice]));
   }
+  if (!(yield* settleLosses(removal, request, { node, isServer: member !== undefined }, signal))) return;
+
   if (leftWithOneCopy.length > 0)
     yield done(`these claims have one copy until another node has got a second: ${leftWithOneCopy.join(', ')}`);
   if (volumes.length > 0)
     yield done(`these volumes stay on its disk, and their pods cannot run elsewhere: ${describeVolumes(volumes)}`);
-  const losses = evictionLosses(await retryOnSlowStore(() => podsToEvict(client, name)));
-  for (const text of losses) yield done(text);
   if (node !== undefined && isNodeReady(node)) {
     // The drain would ask for the larger majority of a cluster that keeps this server.
     const forced = { node: name, seconds: drainSeconds, force: true };
     const { left, warnings } = await retryOnSlowStore(() => drain(removal, forced));
     for (const text of warnings) yield done(text);
-    const drained = losses.length === 0 ? 'its pods have gone elsewhere' : 'its pods are evicted';
-    yield done(left.length === 0 ? drained : `pods left behind: ${left.join(', ')}`);
+    yield done(left.length === 0 ? 'its pods have left it' : `pods left behind: ${left.join(', ')}`);
     // Another node may have failed during the drain.
     if (waits) refuseIfNeeded(name, await obstaclesToRemoval(removal, name));
   }

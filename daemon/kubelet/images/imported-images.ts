@@ -80,6 +80,13 @@ function readRecord(file: string): ImportRecord {
 
 export const importedIds = (file: string): Set<string> => new Set(Object.values(readRecord(file).images));
 
+/** The imported names that came neither from another node nor from a file of the images directory. */
+export function uploadedNames(file: string): string[] {
+  const { images, builds, archives } = readRecord(file);
+  const preloaded = Object.values(archives).flatMap(({ names }) => names);
+  return Object.keys(images).filter((name) => !preloaded.includes(name) && !own(builds, name)?.isCopy);
+}
+
 /**
  * The images that an administrator has loaded onto this node. They might be in no registry, so they are never pulled or garbage
  * collected. The record is our own, because an older containerd does not report an image that is pinned after its import.

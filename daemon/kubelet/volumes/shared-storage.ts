@@ -13,7 +13,7 @@ import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { writtenVolumesOf } from '../../apimachinery/written-volumes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
-import { mountOf } from '../../host/mount-table.ts';
+import { isSharedFileSystem, mountOf } from '../../host/mount-table.ts';
 import { isExportedOverNfs } from '../../host/nfs-exports.ts';
 import { within } from '../../lib/bounded-wait.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
@@ -25,8 +25,6 @@ import type { ClaimedVolume } from './claimed-volume.ts';
 
 const serverTimeoutMs = 10_000;
 const cacheTimeoutMs = 1000;
-const sharedFileSystems =
-  /^(nfs4?|cifs|smb3|ceph|9p|virtiofs|vboxsf|gfs2|ocfs2|lustre|beegfs|gpfs|fuse\.(glusterfs|ceph-fuse|sshfs|juicefs|mfs|seaweedfs|rclone|s3fs))$/;
 
 export interface SharedStorageOptions {
   readonly client: Pick<ApiClient, 'get'>;
@@ -82,7 +80,7 @@ async function whyShared(
 
   // Node affinity is no protection on a share: a restore gives a local-path volume to another node, at the same path.
   const { fileSystem = '', isExported } = await examine(directory);
-  if (sharedFileSystems.test(fileSystem)) return `it is on ${fileSystem}`;
+  if (isSharedFileSystem(fileSystem)) return `it is on ${fileSystem}`;
 
   const mayMove = persistent !== undefined && persistent.spec.nodeAffinity === undefined;
   return isExported && mayMove ? 'this host exports it' : undefined;

@@ -24,8 +24,8 @@ function isOnlyOn(name: string, all: readonly Node[], volume: PersistentVolume):
   const local = localPathOf(volume);
   if (local !== undefined) return local.node === name;
   const { spec, status } = volume;
-  if ((spec.local ?? spec.hostPath) === undefined || spec.nodeAffinity === undefined || status?.phase !== 'Bound')
-    return false;
+  const hasData = status?.phase === 'Bound' || status?.phase === 'Released';
+  if ((spec.local ?? spec.hostPath) === undefined || spec.nodeAffinity === undefined || !hasData) return false;
   const [only, second] = all.filter((node) => nodeMatchesVolume(node, volume));
   return only?.metadata.name === name && second === undefined;
 }

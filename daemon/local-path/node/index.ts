@@ -8,7 +8,7 @@ export { FreeSpaceReport } from './disk/free-space-report.ts';
 export { LocalPathGuard } from './disk/guard.ts';
 export { unmountImages } from './disk/image.ts';
 export { LocalPathVolumes } from './disk/reclaim.ts';
-export { confirmVolumes, planVolumes } from './disk/uninstall.ts';
+export { describeVolumePlan, planVolumes } from './disk/uninstall.ts';
 export { type LocalPathFigures, LocalPathUsage } from './disk/usage.ts';
 export { podsUsingDirectory } from './disk/users.ts';
 export { whyHostHoldsNoCopy } from './drbd/module.ts';

@@ -56,7 +56,7 @@ export class Host {
 
   async clean(): Promise<void> {
     await this.kill();
-    await this.node.balsad('--clean', '--keep-volumes');
+    await this.node.balsad('--clean', '--keep-volumes', '--yes');
     Object.assign(this, { state: 'spare', mayBeLockedOut: false, isRemoved: false, flags: [] });
   }
 

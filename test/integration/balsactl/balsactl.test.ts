@@ -132,7 +132,7 @@ await t.test('what is there, and what it means', async (t) => {
   await eventuallyMatches(t, () => balsactl('top', 'pods'), /^web-\S+ +\d+m +\d+Mi$/m);
   t.match(await balsactl('cert', 'list'), /^apiserver +certificate +OU=\S+, CN=kube-apiserver +CN=kubernetes +\d+d$/m);
   t.match(await balsactl('daemon', 'logs', '--tail', '2000'), `node is Ready node="${node.name}"`);
-  t.match(await balsactl('compact'), /^compacted revision \d+$/m);
+  t.match(await balsactl('compact', '--yes'), /^compacted revision \d+$/m);
   const editor = { ...process.env, EDITOR: "sed -i 's/tier: front/tier: back/'" };
   const [program, args] = node.namespace.enter([process.execPath, balsactlProgram, `--kubeconfig=${node.kubeconfig}`]);
   const edited = execFileSync(program, [...args, 'edit', 'deployment/web'], { env: editor, encoding: 'utf8' });

@@ -55,6 +55,7 @@ const addedFlags: readonly (readonly [RegExp, ...string[]])[] = [
   [/^doctor/, `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`],
   [/^kubeconfig/, `--kubeconfig=${node.kubeconfig}`],
   [/^volume restore db( --no-group)?$/, '--yes'],
+  [/^(compact|image remove|node drain (?!.*--dry-run))/, '--yes'],
   [/^snapshot restore --backup-config/, `--data-dir=${inDirectory('from-repository')}`],
 ];
 

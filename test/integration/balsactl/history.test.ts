@@ -181,7 +181,7 @@ t.test('an unfinished way says where it stands', async (t) => {
 });
 
 t.test('after balsactl compact, trace falls back on timestamps and says so', async (t) => {
-  await sh('balsactl compact');
+  await sh('balsactl compact --yes');
   await until(async () => (await json('balsactl history cm/settings')).changes.length === 0);
   const trace = await json('balsactl trace deployment/web');
   t.match(trace, { isFinished: true });

@@ -1,4 +1,5 @@
-// Commands name what they remove on standard error, and still do it.
+// Commands name what they remove on standard error. Without a terminal, they refuse to destroy what cannot be had back.
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { startCluster } from 'balsa/testing';
@@ -7,6 +8,7 @@ import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { root } from '../../docs/pages.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
+import { type Command, onTerminal } from '../../harness/terminal.ts';
 import { object } from './why/manifests.ts';
 
 t.setTimeout(300_000);
@@ -15,7 +17,8 @@ const cluster = await startCluster({ nodes: 2 });
 t.teardown(() => cluster.stop());
 
 const bundle = join(root, 'dist/balsactl.js');
-function balsactl(words: string, editor = '') {
+/** With an `answer`, the command has a terminal. */
+function balsactl(words: string, editor = '', answer?: string) {
   const env = {
     ...compileCache,
     PATH: process.env['PATH'],
@@ -23,13 +26,21 @@ function balsactl(words: string, editor = '') {
     TMPDIR: directory,
     EDITOR: editor,
   };
-  return runCommand(process.execPath, [bundle, ...words.split(' ')], { cwd: directory, env });
+  const command: Command = [process.execPath, [bundle, ...words.split(' ')]];
+  return runCommand(...(answer ? onTerminal(...command) : command), { cwd: directory, env, input: answer });
 }
 
 async function warningsOf(words: string, editor?: string): Promise<string> {
   const { code, stdout, stderr } = await balsactl(words, editor);
   if (code !== 0 || stdout.includes('Warning')) throw new Error(`${words} exits with ${code}: ${stdout}${stderr}`);
   return stderr;
+}
+
+/** Returns the warnings of a command that goes on only with `--yes`. */
+async function warningsAfterRefusal(words: string, editor?: string): Promise<string> {
+  const { code, stderr } = await balsactl(words, editor);
+  if (code !== 1 || !stderr.includes('add --yes')) throw new Error(`${words} exits with ${code}: ${stderr}`);
+  return warningsOf(`${words} --yes`, editor);
 }
 
 function apply(manifest: object, flags = ''): Promise<string> {
@@ -100,9 +111,15 @@ await t.test('a deleted claim or namespace says what becomes of the data', async
     await warningsOf('delete pvc -n shop -l policy=Retain'),
     /^.*shop\/retain; its data stays in the volume retain\n$/,
   );
-  t.match(await warningsOf('delete ns shop'), /everything in the namespace shop\n.*shop\/delete and all data/);
+  t.match(
+    await warningsAfterRefusal('delete ns shop'),
+    /everything in the namespace shop\n.*shop\/delete and all data/,
+  );
   await cluster.waitFor('pv/retain', ({ status }) => status?.phase === 'Released');
-  t.match(await warningsOf('edit pv/retain', 'sed -i s/Retain/Delete/'), /deletes all data in the volume retain/);
+  t.match(
+    await warningsAfterRefusal('edit pv/retain', 'sed -i s/Retain/Delete/'),
+    /deletes all data in the volume retain/,
+  );
 });
 
 await t.test('a deleted CRD or HelmChart names its objects and their claims', async (t) => {
@@ -169,9 +186,13 @@ await t.test("a rollout, and a move or a conversion of a claim, name the pods' t
   t.match(await warningsOf('rollout resume deploy/cache'), loss);
 
   await cluster.waitFor('deploy/cache', ({ status }) => status?.replicas > 0);
-  // The warning comes before the server refuses the claim.
+  // The question comes before the server refuses the claim.
   for (const words of ['volume move absent --to node-2', 'volume convert absent'])
-    t.match((await balsactl(words)).stderr, /^Warning: .*default\/cache-.*emptyDir volume scratch\n/, words);
+    t.match(
+      (await balsactl(words)).stderr,
+      /^Warning: .*default\/cache-.*emptyDir volume scratch\n.*add --yes/s,
+      words,
+    );
 });
 
 await t.test('a removed volume names its directory and its former claim', async (t) => {
@@ -194,7 +215,7 @@ await t.test('a removed volume names its directory and its former claim', async 
 });
 
 await t.test('a compaction and a rotation of the CAs name what is no longer valid', async (t) => {
-  t.match(await warningsOf('compact'), /^Warning: history and undo no longer have .* before revision [1-9]/);
+  t.match(await warningsAfterRefusal('compact'), /^Warning: history and undo lose the earlier states/);
   t.match((await balsactl('ca rotate')).stderr, /^Warning: a rotation invalidates all join tokens/);
 });
 
@@ -214,22 +235,34 @@ await t.test('commands name the files and options that they replace or delete on
   const clusters = `balsa-dev-${process.geteuid!()}`;
   mkdirSync(join(directory, clusters), { mode: 0o700 });
   write(`${clusters}/dev/node-1/var/lib/balsa-dev/local-path/pvc-1/file`);
-  t.equal(await warningsOf('dev down'), 'Warning: this deletes all data in the volume pvc-1\n');
+  t.equal(await warningsAfterRefusal('dev down'), 'Warning: this deletes all data in the volume pvc-1\n');
 });
 
-await t.test('a drain and a removal name the pods and files that do not come back', async (t) => {
+await t.test('a drain and a removal ask before they take pods and files that do not come back', async (t) => {
+  await warningsOf('delete deploy/cache');
+  await eventually('its pods are gone', async () => !(await balsactl('get pods')).stdout.includes('cache'));
   for (const nodeName of ['node-1', 'node-2'])
     await cluster.apply(
       object('v1', 'Pod', nodeName, { spec: { nodeName, containers, volumes: [{ name: 'work', emptyDir: {} }] } }),
     );
   t.match(await balsactl('node drain node-1 --dry-run'), { code: 0, stdout: /has no controller/ });
+  const refusal = { code: 1, stderr: /add --force --delete-emptydir-data, or --yes/ };
+  for (const words of ['node drain node-1', 'node remove node-2', 'delete node node-2'])
+    t.match(await balsactl(words), words.startsWith('node') ? refusal : { code: 1, stderr: 'add --yes' }, words);
+  t.match(await balsactl('node drain node-1 --force'), { code: 1, stderr: 'add --delete-emptydir-data,' });
+  t.match(await balsactl('node remove node-2', '', 'n\n'), { code: 1, stderr: 'cancelled' });
+  for (const name of ['node-1', 'node-2']) {
+    t.notOk((await cluster.get(`node/${name}`)).spec.unschedulable);
+    t.notOk((await cluster.get(`pod/${name}`)).metadata.deletionTimestamp);
+  }
+
   t.match(
-    await warningsOf('node drain node-1'),
+    await warningsOf('node drain node-1 --force --delete-emptydir-data --ignore-daemonsets'),
     /^.*default\/node-1 has no controller.*\n.*emptyDir volume work\n.*because fast-failover is off.*\n$/,
   );
-  t.match(await balsactl('node remove node-2'), {
+  t.match(await balsactl('node remove node-2', '', 'y\n'), {
     code: 0,
-    stdout: /^.*default\/node-2 has no controller.*\n.*emptyDir volume work\n/,
+    stdout: /^.*default\/node-2 has no controller.*\n.*emptyDir volume work\n.*pods have left.*Node object is deleted/s,
   });
 });
 

@@ -315,7 +315,7 @@ t.test('a CRD comes back with its objects, and then the namespace that needs it'
 t.test('history that is gone restores nothing', async (t) => {
   await remove('configmaps', 'limits');
   await t.rejects(plan('cm/limits', { agoMs: 3_600_000 }), /reaches back only to/);
-  await balsactl('compact');
+  await balsactl('compact --yes');
   await until(() =>
     plan('cm/limits').then(
       () => false,

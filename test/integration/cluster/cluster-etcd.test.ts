@@ -101,7 +101,7 @@ await t.test("balsactl says what is etcd's, and does the rest", async (t) => {
   const { stdout } = await ctl(second, 'status');
   t.match(stdout, /external etcd, healthy.*\n.*defragmentation are managed with etcdctl/);
   t.match(stdout, new RegExp(`^${first.name} +leader +`, 'm'));
-  const { revision } = JSON.parse((await ctl(second, 'compact', '-o', 'json')).stdout);
+  const { revision } = JSON.parse((await ctl(second, 'compact', '--yes', '-o', 'json')).stdout);
   await t.rejects(etcd.etcdctl('get', '/', `--rev=${revision - 1}`), /compacted/);
 });
 

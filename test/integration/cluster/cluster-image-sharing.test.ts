@@ -90,7 +90,9 @@ await t.test('a node that missed an import gets its latest build', async (t) => 
   await server.balsactlOutput('image', 'import', `--node=${server.name}`, await archiveOf(image, 'canary'));
   t.equal(await outcome('kept', second, image), 'all', "--node leaves the other nodes' imports");
 
-  await server.balsactlOutput('image', 'remove', image);
+  t.match(await server.balsactl('image', 'remove', `--node=${first.name}`, image), { code: 0 }, 'another node has it');
+  t.match(await server.balsactl('image', 'remove', image), { code: 1, stderr: /no node keeps a copy.*add --yes/s });
+  await server.balsactlOutput('image', 'remove', image, '--yes');
   t.equal(await server.kubectl(['-n=kube-system', 'get', 'cm/balsa-imported-images', '-o=jsonpath={.data.*}']), '');
 });
 
@@ -182,4 +184,12 @@ await t.test('--copy-images=false leaves a node to its own images and the regist
   await second.start(undefined, ['--copy-images=false']);
   await server.balsactlOutput('image', 'import', `--node=${server.name}`, await archiveOf(image, 'off'));
   t.match(await outcome('switched-off', second, image, { imagePullPolicy: 'Never' }), /ErrImageNeverPull/);
+});
+
+await t.test('a node that leaves hands on the images that only it has', async (t) => {
+  const image = 'localhost/nightly:1';
+  await server.balsactlOutput('image', 'import', `--node=${first.name}`, await archiveOf(image, 'report'));
+  await t.rejects(first.balsad('leave'), /add --yes/, 'an image that only the agent vouches for is not copied');
+  t.match(await first.balsad('leave', '--yes'), 'no other node has these imported images: localhost/of-agent:1');
+  t.equal(await outcome('nightly', server, image), 'report');
 });

@@ -136,7 +136,7 @@ await t.test('the server that had all connections is lost', async (t) => {
 
 await t.test('the agent leaves', async (t) => {
   const began = performance.now();
-  await agent.balsad('leave');
+  await agent.balsad('leave', '--yes');
   t.ok(performance.now() - began < 120_000, 'before the kernel gives up on the dropped port');
   t.strictSame(JSON.parse(await through(second, 'get', 'nodes', '-o', 'json')).items, []);
 });

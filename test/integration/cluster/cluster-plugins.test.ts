@@ -110,7 +110,10 @@ await t.test('a server without --plugin-dir runs the plug-ins until their last f
   await second.stop();
   await second.start(90_000, ['--plugin-dir=']);
   t.match(await create(second, 'bad'), /denied the request: no/);
-  t.match((await second.balsactl('plugin', 'remove', 'guard')).stderr, `--plugin-dir on ${first.name} instead`);
+  t.match(
+    (await second.balsactl('plugin', 'remove', 'guard', '--yes')).stderr,
+    `--plugin-dir on ${first.name} instead`,
+  );
   one.remove('guard.ts');
   await eventually('the removal', async () => (await create(second, 'bad')) === '');
 });

@@ -142,7 +142,7 @@ await t.test('images', async (t) => {
   t.match(cut, { code: 1, stderr: /cannot read the image archive/ });
   const early = await server.balsactl('image', 'import', '--name=Own', file);
   t.match(early, { code: 1, stderr: /"Own" is not an image name/ });
-  const removed = await server.balsactl('image', 'remove', 'localhost/own');
+  const removed = await server.balsactl('image', 'remove', 'localhost/own', '--yes');
   t.match(removed, { code: 1, stdout: `removed from ${server.name}`, stderr: /in use by the pod default\/own/ });
   const listed = JSON.parse((await server.balsactl('image', 'list', '-o', 'json')).stdout).filter(
     (one) => one.imported,

@@ -1,9 +1,10 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { seed } from '../../../daemon/lib/testing/seed.ts';
+import { snapshotStatus } from '../../../daemon/store/snapshot/snapshot-file.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { Random } from '../../rigs/simulation/random.ts';
 
@@ -192,13 +193,25 @@ await t.test('--stop-all leaves nothing running, and a start brings the pods bac
   t.same(await podNames(), before);
 });
 
-await t.test('--clean removes everything', async (t) => {
+await t.test('--clean removes everything, once that is confirmed', async (t) => {
   t.equal(await node.stop(), 0);
   const [program = '', args = []] = [
     process.execPath,
     ['dist/balsad.js', '--clean', `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`, `--node-name=${node.name}`],
   ];
-  await node.namespace.exec([program, ...args]);
+  await t.rejects(
+    node.namespace.exec([program, ...args]),
+    /the cluster's only server.*add --yes/s,
+    'without a terminal',
+  );
+  t.ok(existsSync(`${node.dataDir}/store`));
+
+  await node.namespace.exec([program, ...args, '--keep-volumes']);
+  const saved = readdirSync(`${node.dataDir}/snapshots`).find((name) => name.startsWith('before-clean-'));
+  const { totalKeys } = await snapshotStatus(`${node.dataDir}/snapshots/${saved}`);
+  t.ok(totalKeys > 100, `--keep-volumes saves the store, and so need not ask: ${totalKeys} keys`);
+
+  await node.namespace.exec([program, ...args, '--yes']);
   t.equal((await node.namespace.exec(['nft', 'list', 'tables'])).includes('balsa'), false);
   t.equal((await node.namespace.exec(['ip', '-o', 'link'])).includes('balsa0'), false);
   t.same(node.ownProcesses(), []);

@@ -1,4 +1,5 @@
 // Runs the quick start and the tutorial as written, and compares each command's output with what the page shows.
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,6 +11,7 @@ import { type CodeBlock, pages, root, scriptOf } from '../../docs/pages.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { Switch } from '../../harness/namespace.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
+import { onTerminal } from '../../harness/terminal.ts';
 import { eventually, kubectls } from '../../harness/test-node.ts';
 
 const timeout = 300_000 * slowness;
@@ -40,9 +42,11 @@ if (onOwnHost(t, import.meta.url, 2 * timeout)) {
 
   /** The commands so far that have changed the terminal's variables or directory. Each new shell repeats them. */
   const terminal: string[] = [];
-  async function run(script: string): Promise<string> {
+  async function run(script: string, answer?: string): Promise<string> {
     const whole = ['exec 2>&1', ...terminal, script].join('\n');
-    const { code, stdout } = await runCommand(...machine.enter(['bash', '-ec', whole]), { cwd: root, env, timeout });
+    const command = machine.enter(['bash', '-ec', whole]);
+    const options = { cwd: root, env, timeout, input: answer };
+    const { code, stdout } = await runCommand(...(answer ? onTerminal(...command) : command), options);
     // `why` exits with 1 when it finds a fault.
     assert.equal(code, script.startsWith('balsactl why') ? 1 : 0, `${script}\n${stdout}`);
     terminal.push(...(script.match(/^(export|cd) .*/gm) ?? []));
@@ -68,7 +72,7 @@ if (onOwnHost(t, import.meta.url, 2 * timeout)) {
   }
 
   const [start, ...quickStart] = blocksOf('quick-start.md');
-  const cleanUp = quickStart.splice(-1);
+  const cleanUp = quickStart.pop();
   // As the leader of a process group, so that Ctrl-C can reach all that the first terminal runs.
   const daemon = spawn(...machine.enter(['bash', '-c', start!.text]), { cwd: root, env, detached: true });
   const ended = once(daemon, 'close');
@@ -88,7 +92,7 @@ if (onOwnHost(t, import.meta.url, 2 * timeout)) {
     await ended;
     // The tutorial's directory is gone, so the new shell starts in the checkout.
     terminal.length = 0;
-    await follow(t, cleanUp);
+    t.match(await run(scriptOf(cleanUp!), 'y\n'), 'Go on? [y/N]');
     t.same(existsSync('/var/lib/balsa') ? readdirSync('/var/lib/balsa') : [], []);
   });
 }

@@ -80,9 +80,9 @@ await t.test("a node moves to the host's containerd, which comes late", async (t
 
   await node.stop();
   renameSync(socket, `${socket}.away`);
-  await t.rejects(node.balsad('--clean'), /pods of this node still run, and .* cannot be reached/);
+  await t.rejects(node.balsad('--clean', '--yes'), /pods of this node still run, and .* cannot be reached/);
   t.ok(existsSync(join(node.dataDir, 'kubelet')));
   renameSync(`${socket}.away`, socket);
-  await node.balsad('--clean');
+  await node.balsad('--clean', '--yes');
   t.same(servers(), [], '--clean finds the runtime without being told');
 });

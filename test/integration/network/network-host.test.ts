@@ -226,7 +226,7 @@ await t.test('the host port of a deleted pod is not restored', async (t) => {
 
 await t.test('--clean removes our rules and leaves those of the host', async (t) => {
   await node.stop();
-  await node.balsad('--clean');
+  await node.balsad('--clean', '--yes');
   const saved = await sh('for p in iptables ip6tables; do $p-nft-save; $p-legacy-save; done');
   t.notMatch(saved, /BALSA|CNI-/);
   t.match(saved, '-A FORWARD -j REJECT');

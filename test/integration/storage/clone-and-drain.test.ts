@@ -48,6 +48,7 @@ const isCordoned = async () =>
 await t.test('a node with volumes is not removed, and not drained unless all can move', async (t) => {
   const removal = await server.balsactl('node', 'remove', agent.name);
   t.match(removal, { code: 1, stderr: /only copy of these volumes: (default\/(db|near)(, )?){2}.*--move-volumes/ });
+  await t.rejects(agent.balsad('leave'), /only copy of these volumes.*--leave-volumes/);
   const drain = await server.balsactl('node', 'drain', agent.name, '--move-volumes');
   t.match(drain, { code: 1, stderr: /no node can take:\n {2}default\/near: .*node selector/ });
   t.notOk(await isCordoned());

@@ -126,7 +126,7 @@ await t.test('a container does not restart without its directory, until an empty
   await waits(t, 'home', /FailedMount.*the volume is missing/);
   t.match(await listed(), /Missing +default.home/);
   t.notOk(existsSync(directory));
-  t.match(await node.balsactl('volume', 'accept', volume), { code: 0, stdout: /accepted/ });
+  t.match(await node.balsactl('volume', 'accept', volume, '--yes'), { code: 0, stdout: /accepted/ });
   t.equal(await inPod('home', 'ls -A; echo new > table'), '.\n');
   t.same(readdirSync(directory), ['table']);
 });
@@ -146,6 +146,6 @@ await t.test('--clean unmounts images, and deletes them unless they are to be ke
   const path = run('find', dirname(images), '-maxdepth', '1', '-name', '*_default_image');
   await mountImageOf(path);
   t.equal(readFileSync(join(path, 'table'), 'utf8'), 'rows\n');
-  await node.balsad('--clean');
+  await node.balsad('--clean', '--yes');
   t.notOk(existsSync(dirname(images)));
 });

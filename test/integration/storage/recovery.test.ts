@@ -182,7 +182,7 @@ await t.test("a lost node's volumes are restored, and its copy is kept until it 
   const isListed = async () => /Superseded +default.files/.test(await succeeds(spare, 'volume', 'list'));
   await eventually('the copy is listed', isListed, 120_000, 500);
   t.equal(readFileSync(join(old.path, 'data'), 'utf8'), 'files\n');
-  const remove = () => succeeds(spare, 'volume', 'remove', old.name, `--node=${agent.name}`);
+  const remove = () => succeeds(spare, 'volume', 'remove', old.name, `--node=${agent.name}`, '--yes');
   await eventuallySucceeds('the old pod has ended, and its copy is removed', remove, 120_000, 500);
   t.same([existsSync(old.path), await isListed()], [false, false]);
   t.equal(await inVolume(spare, 'files', 'cat data'), 'files\n');

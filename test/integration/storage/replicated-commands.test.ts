@@ -116,7 +116,7 @@ await t.test('a drain and an eviction wait while the other copy is behind', asyn
   const field = (object: string, path: string) => server.kubectl(['get', object, '-o', `jsonpath={${path}}`]);
 
   const obstacle = 'claim default/db cannot leave b, because its copy on a is outdated';
-  const refused = await server.balsactl('node', 'drain', 'b', '--timeout=1s');
+  const refused = await server.balsactl('node', 'drain', 'b', '--yes', '--timeout=1s');
   t.match(refused, { code: 1, stderr: new RegExp(`${obstacle}; the drain waits.*b was not drained.*--force`, 's') });
   t.equal(await field('node/b', '.spec.unschedulable'), '', 'the node is still in service');
 

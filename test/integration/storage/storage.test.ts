@@ -160,9 +160,10 @@ await t.test('--clean names volumes and files, asks on a terminal, and keeps the
     return spawnSync(program, args, { input: `${answer}\n`, encoding: 'utf8' });
   };
   t.match(onTerminal('n'), {
-    status: 1,
-    stdout: /deletes these files.*manifests.*claim default.mounts.*Delete them.*nothing was changed/s,
+    status: 3,
+    stdout: /deletes these files.*manifests.*claim default.mounts.*Go on.*nothing was changed/s,
   });
+  await t.rejects(node.balsad('--clean'), /claim default.mounts.*add --yes/s, 'without a terminal');
   t.ok(existsSync(node.kubeconfig));
   await t.rejects(node.balsad('--keep-volumes'), /need --clean/);
   for (const round of ['first', 'second']) {
@@ -175,7 +176,7 @@ await t.test('--clean names volumes and files, asks on a terminal, and keeps the
   t.equal(readFileSync(file, 'utf8'), 'precious');
   t.same(readdirSync(identities), [name]);
   rmSync(dirname(file), { recursive: true });
-  t.match(onTerminal('n'), { status: 1, stdout: /certs.d.*seccomp.*Delete them.*nothing was changed/s }, 'no volume');
+  t.match(onTerminal('n'), { status: 3, stdout: /certs.d.*seccomp.*Go on.*nothing was changed/s }, 'no volume');
   mkdirSync(dirname(file), { recursive: true });
   const confirmed = onTerminal('y');
   t.equal(confirmed.status, 0);

@@ -61,7 +61,7 @@ export class AdviceSite extends NodeSite {
   async trySh(line: string, host = this.first): Promise<Output> {
     const PATH = `${join(this.scratch, host.name)}:${process.env['PATH']}`;
     const env = { ...compileCache, PATH, HOME: this.scratch, KUBECONFIG: this.server.kubeconfig, GOGC: '800' };
-    const options = { env, cwd: this.scratch, input: 'y\n', timeout: 3 * this.#timeoutMs };
+    const options = { env, cwd: this.scratch, input: 'y\n'.repeat(4), timeout: 3 * this.#timeoutMs };
     const command = onTerminal(...host.node.namespace.enter(['sh', '-ec', line]));
     const { code, stdout, stderr } = await runCommand(...command, options);
     this.transcript.push(`$ ${line}\n${stdout}${stderr}`);

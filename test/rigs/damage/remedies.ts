@@ -71,7 +71,7 @@ export const remedies: readonly Remedy[] = [
     name: 'accept the volume',
     words: /has no identity.*balsactl volume accept (pvc-[\w-]+)/,
     isOnline: true,
-    follow: (site, [, volume]) => succeed(site, 'volume', 'accept', volume),
+    follow: (site, [, volume]) => succeed(site, 'volume', 'accept', volume, '--yes'),
   },
   {
     name: "restore the volume's backup",

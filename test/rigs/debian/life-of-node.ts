@@ -109,7 +109,7 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
 
   for (const machine of others.reverse())
     await test(`${machine.name} leaves the cluster for good`, async (t) => {
-      t.match(await machine.sh('balsad leave', 1_800_000), /has left the cluster/);
+      t.match(await machine.sh('balsad leave --leave-volumes --yes', 1_800_000), /has left the cluster/);
       t.notMatch(await kubectl('get nodes -o name'), new RegExp(machine.name));
       const state = () => machine.sh('systemctl show balsad --property=ActiveState --value');
       await cluster.until(state, /^failed$/);
@@ -175,7 +175,7 @@ export async function lifeOfNode(cluster: Cluster, archive: string, directory: s
   await unfitHost(cluster);
 
   await test('uninstall and purge leave nothing', async (t) => {
-    await first.sh('balsactl uninstall --clean && apt-get purge -y balsa', 1_800_000);
+    await first.sh('balsactl uninstall --clean --yes && apt-get purge -y balsa', 1_800_000);
     // The Vagrantfile's token is the administrator's file. This fails if it is gone, or if anything lies beside it.
     await first.sh('rm /etc/balsa/server-token && rmdir /etc/balsa');
     const left =

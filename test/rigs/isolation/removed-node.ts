@@ -13,7 +13,7 @@ export interface RemovedNode {
 
 export async function joinAndRemoveNode({ server, removed }: Cluster): Promise<RemovedNode> {
   await joinAndStop(server, removed);
-  await server.balsactlOutput('node', 'remove', removed.name, '--leave-volumes', '--timeout=0');
+  await server.balsactlOutput('node', 'remove', removed.name, '--leave-volumes', '--timeout=0', '--yes');
 
   const kubelet = readPair(join(removed.dataDir, 'pki'), 'kubelet')!;
   const pairs = [...credentialsIn(readDataDirectory(removed.dataDir)).values()].flatMap(({ pair }) => pair ?? []);

@@ -66,7 +66,7 @@ export class Move {
       Object.assign(this.target, { dataDir: defaultDataDir, runDir: defaultRunDir });
       scope.teardown(async () => {
         await this.target.kill();
-        await this.target.balsad('--clean').finally(() => this.target.destroy());
+        await this.target.balsad('--clean', '--yes').finally(() => this.target.destroy());
       });
     } else {
       this.target = source.testbed.host('new');

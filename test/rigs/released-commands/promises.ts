@@ -14,6 +14,11 @@ const exemptions: readonly Exemption[] = [
   { command: 'apply -n', fact: /^(exit 1|prints nothing)$/, reason: "0.3.0's refusal broke earlier scripts" },
   { command: 'KUBECONFIG=missing', fact: /^(exit 1|prints nothing)$/, reason: 'scripts of 0.2.0 rely on the fallback' },
   { command: 'apply --dry-run', fact: /\(dry run\)$/, reason: '0.3.0 added the namespace, which is released by now' },
+  {
+    command: 'compact -o',
+    fact: /^(exit 0|\.revision )/,
+    reason: 'it discards the history for good, so a script needs --yes',
+  },
   { command: 'trace', fact: /^\.notes\[\]/, reason: 'the notes depend on timing' },
   { command: 'status -o json', fact: /^\.problems\[\]/, reason: 'they are warnings about the programs of the host' },
   { command: 'migrate check', fact: /^\.moves\.(?!deployments)/, reason: "the keys depend on the cluster's objects" },

@@ -129,7 +129,7 @@ export class Balsa implements Cluster {
   }
 
   drain(host: Host): Promise<string> {
-    return this.balsactl(`node drain ${host.name}`);
+    return this.balsactl(`node drain ${host.name} --delete-emptydir-data`);
   }
 
   uncordon(host: Host): Promise<string> {

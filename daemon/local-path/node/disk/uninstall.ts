@@ -1,5 +1,4 @@
 import { basename, dirname, join } from 'node:path';
-import { createInterface } from 'node:readline/promises';
 import { isBelow, mountsBelow } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
@@ -52,18 +51,11 @@ function describe(path: string): string {
   return `  ${printable}${claim === undefined ? '' : ` (claim ${claim.namespace}/${claim.name})`}\n`;
 }
 
-/** Names the volumes. On a terminal it asks before any is deleted, and throws unless the answer is yes. */
-export async function confirmVolumes({ deleted, kept }: VolumePlan, isConfirmed: boolean): Promise<void> {
-  const { stdin: input, stderr: output } = process;
-  if (kept.some(isVolume)) output.write(`These volumes are kept:\n${kept.filter(isVolume).map(describe).join('')}`);
-  if (deleted.length === 0) return;
-  output.write(
-    `--clean deletes the data of these volumes (--keep-volumes keeps it):\n${deleted.map(describe).join('')}`,
+export function describeVolumePlan({ deleted, kept }: VolumePlan): string {
+  const section = (heading: string, paths: readonly string[]): string =>
+    paths.length === 0 ? '' : `${heading}:\n${paths.map(describe).join('')}`;
+  return (
+    section('These volumes are kept', kept.filter(isVolume)) +
+    section('--clean deletes the data of these volumes (--keep-volumes keeps it)', deleted)
   );
-  if (isConfirmed || !input.isTTY || !output.isTTY) return;
-  const prompt = createInterface({ input, output, terminal: false });
-  output.write('Delete them? [y/N] ');
-  const { value: answer = '' } = await prompt[Symbol.asyncIterator]().next();
-  prompt.close();
-  if (!/^y(es)?$/i.test(answer.trim())) throw new Error('--clean: cancelled, nothing was changed');
 }

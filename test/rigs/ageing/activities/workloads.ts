@@ -102,6 +102,6 @@ export const workloads: Record<string, Activity> = {
     writeFileSync(join(directory, 'image.tar'), (await imageArchive([{ name: image, files, config: {} }])).archive);
     await balsactl('image', 'import', `--node=${node.name}`, join(directory, 'image.tar'));
     rmSync(directory, { recursive: true });
-    await balsactl('image', 'remove', `--node=${node.name}`, image);
+    await balsactl('image', 'remove', `--node=${node.name}`, image, '--yes');
   },
 };

@@ -90,7 +90,7 @@ export class Cluster {
   /** Removes the node, if the cluster lists it. */
   async remove(host: Host): Promise<void> {
     try {
-      await this.serverOtherThan(host).balsactl('node', 'remove', host.name, '--drain-seconds=1');
+      await this.serverOtherThan(host).balsactl('node', 'remove', host.name, '--drain-seconds=1', '--yes');
     } catch (error) {
       if (!String(error).includes(`"${host.name}" not found`)) throw error;
     }

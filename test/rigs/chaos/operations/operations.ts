@@ -161,7 +161,7 @@ export const operations: Readonly<Record<string, Operation>> = {
       cluster
         .hostsThatAre('on')
         .filter(({ role }) => role === 'agent' || (cluster.servers.length > 1 && noServerIsAway(cluster))),
-    run: (_, host) => host.node.balsad('leave').then(() => host.clean()),
+    run: (_, host) => host.node.balsad('leave', '--leave-volumes', '--yes').then(() => host.clean()),
   },
   remove: {
     on: dispensable,

@@ -25,7 +25,8 @@ export function fetchPlannedWorkTools(): void {
   fetchAnsible(releases.newest);
 }
 
-const node = ({ site, machine }: Work, command: string) => site.server.balsactlOutput('node', command, machine.name);
+const node = ({ site, machine }: Work, command: string, ...flags: string[]) =>
+  site.server.balsactlOutput('node', command, machine.name, ...flags);
 
 async function drain(work: Work): Promise<void> {
   await node(work, 'drain');
@@ -79,19 +80,19 @@ async function upgrade({ site, machine }: Work): Promise<void> {
 }
 
 async function joinAgain({ site, machine }: Work): Promise<void> {
-  await machine.sh('balsad --clean --keep-volumes');
+  await machine.sh('balsad --clean --keep-volumes --yes');
   await machine.sh(`balsactl install ${(await site.joinFlagsOf(machine)).join(' ')} && sync`);
   await importImage(site);
 }
 
 async function leave(work: Work): Promise<void> {
-  await work.machine.sh('balsad leave');
+  await work.machine.sh('balsad leave --leave-volumes --yes');
   await joinAgain(work);
 }
 
 async function remove(work: Work): Promise<void> {
   await node(work, 'drain');
-  await node(work, 'remove');
+  await node(work, 'remove', '--yes');
   await work.machine.sh('systemctl stop balsad');
   await joinAgain(work);
 }

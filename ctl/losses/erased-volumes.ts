@@ -1,0 +1,27 @@
+// Only local-path volumes have a trash. Any other provisioner erases a deleted volume for good.
+import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { provisionedBy, storageProvisioner } from '../../daemon/apimachinery/volume-match.ts';
+import { localPathOf, localPathProvisioner, rancherProvisioner } from '../../daemon/local-path/rules/volume.ts';
+import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { get } from '../objects/objects.ts';
+import { ifReadable, type Loss, permanent } from './report.ts';
+
+const hasNoTrash = (volume: PersistentVolume): boolean =>
+  (volume.spec.csi ?? volume.metadata.annotations?.[provisionedBy]) !== undefined && localPathOf(volume) === undefined;
+
+/** `text` says that the volume's data is deleted. */
+export const lossOfVolume = (volume: PersistentVolume, text: string): Loss =>
+  hasNoTrash(volume) ? permanent(text) : text;
+
+/** `text` says what becomes of a deleted claim. A user who may not read its volume has only the claim to go by. */
+export async function lossOfClaim(client: ControlClient, claim: PersistentVolumeClaim, text: string): Promise<Loss> {
+  const name = claim.spec.volumeName;
+  if (!name) return text;
+
+  const volume = await ifReadable(get<PersistentVolume>(client, { resource: 'persistentvolumes', name }));
+  if (volume !== undefined)
+    return volume.spec.persistentVolumeReclaimPolicy === 'Delete' ? lossOfVolume(volume, text) : text;
+
+  const provisioner = claim.metadata.annotations?.[storageProvisioner] ?? '';
+  return [localPathProvisioner, rancherProvisioner].includes(provisioner) ? text : permanent(text);
+}
