@@ -34,7 +34,12 @@ t.test('each kind of pod is told when it moves, or what moves it', async (t) => 
   t.match(say({ on: lostNode('ManyNodesUnreachable', 'Unknown') }), /5m at the earliest.*many nodes/);
   t.match(say({ deployments: [owner('Deployment', { strategy: { type: 'Recreate' } })] }), /about 4m.*Recreate.*twice/);
   const onShare = { volumes: [{ name: 'data', nfs: {} }], container: { volumeMounts: [{ name: 'data' }] } };
-  t.match(say({ pod: appPod(onShare), on: node('b') }), /^late.*only replica that writes to a persistent volume/);
+  t.match(say({ pod: appPod(onShare), on: node('b') }), /^never.*only replica that writes to a persistent volume/);
+  t.match(
+    say({ pod: appPod(onShare), deployments: [owner('Deployment', { strategy: { type: 'Recreate' } })] }),
+    release,
+  );
+  t.match(say({ services: [] }), /^late.*only replica without a Service/);
   t.match(say({ pod: appPod({ schedulerName: 'other' }), on: lostNode() }), /once the node is NotReady/);
   const local = {
     metadata: { namespace: 'default' },

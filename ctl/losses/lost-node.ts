@@ -11,9 +11,11 @@ import { adviceWithPeers, applicationWithPeers } from '../../daemon/apimachinery
 import { staysWithNode } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import {
   isBeingReplaced,
+  type ReplacementLookups,
   type ReplacementObstacle,
   replacementObstacles,
 } from '../../daemon/apimachinery/balsa/pod-replacement.ts';
+import { isOnlyWriterJob, onlyWriterOf, replicaSetOf } from '../../daemon/apimachinery/balsa/run-twice.ts';
 import { isNodeReady, isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
@@ -21,6 +23,7 @@ import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import { tolerates } from '../../daemon/apimachinery/taints.ts';
 import type { Node, Pod, Taint } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { hasData } from '../../daemon/apimachinery/written-volumes.ts';
 import { mapSelector } from '../../daemon/client/label-index.ts';
 import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
 import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
@@ -32,6 +35,7 @@ interface Situation {
   readonly pod: Pod;
   readonly node: Node;
   readonly objects: Objects;
+  readonly lookups: ReplacementLookups;
   /** What the failover controller does, if fast-failover is on. */
   readonly when: EarlyReplacement['when'];
   readonly obstacle: ReplacementObstacle | 'ManyNodesUnreachable' | undefined;
@@ -214,7 +218,8 @@ const waitingJob: Rule = (situation) => {
   if (obstacle !== 'Job') return undefined;
   const job = objects.get(resources.jobs, pod.metadata.namespace, controllerOf(pod)!.name, optional);
   return (
-    job?.spec?.podReplacementPolicy === 'Failed' &&
+    job?.spec !== undefined &&
+    (job.spec.podReplacementPolicy === 'Failed' || isOnlyWriterJob(job)) &&
     waitsForRelease(situation, obstacle, 'its Job waits until the old pod has stopped')
   );
 };
@@ -230,6 +235,13 @@ const heldVolume: Rule = (situation) => {
   return (
     held && waitsForRelease(situation, 'SingleWriterVolume', `it holds claim ${held.name}, which allows one writer`)
   );
+};
+
+const onlyWriter: Rule = (situation) => {
+  const { pod, lookups } = situation;
+  const set = hasData(pod.spec) && replicaSetOf(pod, lookups);
+  if (!set || onlyWriterOf(set, set.spec.replicas ?? 1, pod, lookups) === undefined) return undefined;
+  return waitsForRelease(situation, 'OnlyWriter', `it ${replacementObstacles.OnlyWriter}`);
 };
 
 const terminating: Rule = (situation) => {
@@ -277,7 +289,7 @@ const notRequested: Rule = (situation) => ({
 /** The first rule that applies decides. */
 const rules: readonly Rule[] = [
   ...[beingReplaced, localVolume, barePod, pinned, unknownVolume, replicatedVolume, released],
-  ...[statefulSet, waitingJob, heldVolume, terminating, endlessToleration],
+  ...[statefulSet, waitingJob, heldVolume, onlyWriter, terminating, endlessToleration],
   ...[notReplaceable, settingOff, settingOn, notRequested],
 ];
 
@@ -285,7 +297,7 @@ const rules: readonly Rule[] = [
 export function outlookOf(pod: Pod, node: Node, objects: Objects, fastFailover?: boolean): Outlook | undefined {
   if (staysWithNode(pod) || isPodTerminal(pod)) return undefined;
 
-  const early = earlyReplacementOf(pod, node, {
+  const lookups: ReplacementLookups = {
     servicesOf: ({ metadata: { namespace, labels } }) =>
       (objects.list(resources.services, { namespace, ...optional }) ?? []).filter((one) =>
         mapSelector(one).matches(labels),
@@ -294,10 +306,11 @@ export function outlookOf(pod: Pod, node: Node, objects: Objects, fastFailover?:
     deployment: (namespace, name) => objects.get(resources.deployments, namespace, name, optional),
     claim: (namespace, name) => objects.get(resources.persistentvolumeclaims, namespace, name, optional),
     volume: (name) => objects.get(resources.persistentvolumes, undefined, name, optional),
-  });
+  };
+  const early = earlyReplacementOf(pod, node, lookups);
   const obstacle = early.when === 'never' ? early.obstacle : undefined;
   for (const rule of rules) {
-    const outlook = rule({ pod, node, objects, when: early.when, obstacle, fastFailover });
+    const outlook = rule({ pod, node, objects, lookups, when: early.when, obstacle, fastFailover });
     if (outlook) return outlook;
   }
   return undefined;

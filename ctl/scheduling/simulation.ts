@@ -1,4 +1,5 @@
 // Runs the scheduler's own rules on objects that balsactl has read.
+import { takeTurns } from '../../daemon/apimachinery/balsa/successors.ts';
 import { isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
@@ -121,7 +122,8 @@ export const fitsInPlaceOf = (pod: Pod, other: Pod, facts: ClusterObjects): bool
  * or if the filters do not explain the refusal, as with another scheduler's rules.
  */
 export function refusalsOf(pod: Pod, facts: ClusterObjects): readonly Refusal[] | undefined {
-  const refusals = runFilters(pod, facts);
+  const partner = facts.list(resources.pods)?.find((other) => !isPodTerminal(other) && takeTurns(pod, other));
+  const refusals = runFilters(pod, facts, partner);
   return refusals.length > 0 && refusals.every(({ objections }) => objections.length > 0) ? refusals : undefined;
 }
 

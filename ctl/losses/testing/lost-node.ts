@@ -41,6 +41,7 @@ export function lostNode(reason = 'MachineUnreachable', ready = 'True', ...taint
 export const cluster = {
   nodes: [node('a'), node('b')],
   pods: [appPod()],
+  services: [{ metadata: { name: 'app', namespace: 'default' }, spec: { selector: { app: 'app' } } }],
   deployments: [owner('Deployment')],
   replicasets: [owner('ReplicaSet', {}, ownedBy('Deployment'))],
   persistentvolumeclaims: [

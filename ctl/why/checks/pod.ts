@@ -28,6 +28,7 @@ import { topOwner } from './pod-owner.ts';
 import { checkReferences } from './pod-references.ts';
 import { isBeingSetUp, nodeLogStep, setUpFailed } from './pod-set-up.ts';
 import { shimSilent, silentShimEvent } from './pod-shim.ts';
+import { heldForOldPod } from './predecessor.ts';
 import { checkScheduling } from './scheduling.ts';
 import { checkLingering } from './sidecar.ts';
 import { checkSubPaths } from './silent-references.ts';
@@ -118,6 +119,7 @@ const checkLivePod = firstOf(
   shimSilent,
   allOf(checkReferences, checkPodClaims),
   checkPodVolumes,
+  heldForOldPod,
   checkScheduling,
   setUpFailed,
   ifSound(running, atRisk),

@@ -1,4 +1,5 @@
 /** A rolling update keeps an old pod until the new one is ready, so a new pod that needs the old one's place waits for ever. */
+import { isHeld, isPrepared } from '../../../daemon/apimachinery/balsa/successors.ts';
 import { isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
@@ -10,7 +11,7 @@ import type { Finding } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Reason } from '../output/rule.ts';
 import { patchCommand } from '../remedies.ts';
-import type { Walk } from '../walk.ts';
+import type { Check, Walk } from '../walk.ts';
 import { shortName } from '../words.ts';
 import { topOwner } from './pod-owner.ts';
 
@@ -28,10 +29,15 @@ function rolloutOf(pod: Pod, facts: Facts): { deployment: Deployment; old: Pod[]
   return { deployment, old };
 }
 
+export const heldForOldPod: Check<Pod> = (pod) =>
+  isHeld(pod) && isPrepared(pod)
+    ? { id: 'Starting', severity: 'waiting', summary: 'it starts once the pod that it replaces has stopped' }
+    : undefined;
+
 /** Reports an unschedulable pod that would fit in the place of an old pod. */
 export function checkSurge(pod: Pod, { facts }: Walk): Pick<Finding, 'summary' | 'next' | 'command'> | undefined {
   const { deployment, old = [] } = rolloutOf(pod, facts) ?? {};
-  if (deployment === undefined || old.length < (deployment.spec.replicas ?? 1)) return undefined;
+  if (deployment === undefined || isHeld(pod) || old.length < (deployment.spec.replicas ?? 1)) return undefined;
   if (!old.slice(0, maxTries).some((one) => fitsInPlaceOf(pod, one, facts))) return undefined;
   return {
     summary: 'no node can take it beside the old pods, which the rolling update keeps until it is ready',

@@ -11,7 +11,7 @@ interface Setup {
   readonly admittedSeconds?: number;
   readonly volume?: PersistentVolumeSpec;
   readonly annotations?: Record<string, string>;
-  readonly service?: object;
+  readonly service?: object | null;
   readonly reason?: ReplacementReason;
 }
 
@@ -32,7 +32,7 @@ function obstacleOf(setup: Setup): ReplacementObstacle | undefined {
   const lookups = {
     replicaSet: () => set,
     deployment: () => ({ metadata: { uid: 'Deployment' }, spec: { ...setup.deployment } }) as Deployment,
-    servicesOf: () => [{ metadata: {}, spec: { ...setup.service } }],
+    servicesOf: () => (setup.service === null ? [] : [{ metadata: {}, spec: { ...setup.service } }]),
     claim: () => ({ metadata: {}, spec: { volumeName: 'data', accessModes: setup.volume?.accessModes } }),
     volume: () => setup.volume && { metadata: {}, spec: setup.volume },
   };
@@ -63,6 +63,9 @@ const onNodes = (...values: string[]) => {
 
 const cases: [string, Setup, ReplacementObstacle?][] = [
   ['an ordinary Deployment', {}],
+  ['an only replica without a Service', { service: null }, 'NoService'],
+  ['two replicas without a Service', { service: null, ...twoReplicas }],
+  ['an only replica without a Service that opts in', { service: null, ...choosing('true') }],
   ['a StatefulSet', { owner: 'StatefulSet' }, 'StatefulSet'],
   ['a Job', { owner: 'Job' }, 'Job'],
   ['a DaemonSet', { owner: 'DaemonSet' }, 'OtherController'],

@@ -2,11 +2,13 @@
 // the hold before SIGTERM, resets of connections, early replacement, a drain's surge, respreading, and their predictions.
 //
 // A second copy of a database corrupts its files, so the answer is yes only on evidence. Either several replicas already
-// run side by side, or an only replica has nothing that a second copy could damage or take away, or its owner says so.
+// run side by side, or an only replica serves requests and has nothing that a second copy could damage or take away, or
+// its owner says so.
 
 import { hostPortsOf } from '../host-ports.ts';
 import { scaledValue } from '../int-or-string.ts';
 import { controllerOf, isControlledBy } from '../owner-reference.ts';
+import type { KubernetesObject } from '../resource.ts';
 import type { Deployment, ReplicaSet } from '../types/apps-v1.ts';
 import type { Job } from '../types/batch-v1.ts';
 import type { Container, Pod, PodSpec, PodTemplateSpec, Service } from '../types/core-v1.ts';
@@ -25,6 +27,7 @@ export const reasonsToRunOnce = {
   OnlyWriter: 'is an only replica that writes to a persistent volume',
   NodeAddress: "is an only replica that clients reach at its node's address",
   NodeHardware: 'is an only replica that may use the hardware of its node',
+  NoService: 'is an only replica without a Service, so it may work on its own, as a bot or a queue worker does',
 } as const;
 export type ReasonToRunOnce = keyof typeof reasonsToRunOnce;
 
@@ -47,6 +50,7 @@ export interface WorkloadLookups {
  * 5. An only replica that has opted in may run twice.
  * 6. Any other runs once if it writes to a persistent volume, is reached at its node's address, or
  *    may use its node's hardware.
+ * 7. So does one without a Service. Taking the traffic from a pod makes it idle only if traffic is what it works on.
  */
 export function whyRunsOnce(pod: Pod, lookups: WorkloadLookups): ReasonToRunOnce | undefined {
   const kind = controllerOf(pod)?.kind;
@@ -66,7 +70,8 @@ export function whyRunsOnce(pod: Pod, lookups: WorkloadLookups): ReasonToRunOnce
   if (hasData(pod.spec) || written.some(({ ephemeral }) => ephemeral)) return 'OnlyWriter';
   if (isReachedAtNode(pod, lookups)) return 'NodeAddress';
   // What else it can write to is a socket or a device of its node.
-  return written.length > 0 || mayUseHardware(pod.spec) ? 'NodeHardware' : undefined;
+  if (written.length > 0 || mayUseHardware(pod.spec)) return 'NodeHardware';
+  return lookups.servicesOf(pod).length === 0 ? 'NoService' : undefined;
 }
 
 /** Whether the pods of a template that has one replica, or one on each node, must take turns. */
@@ -77,6 +82,20 @@ export const needsOneWriter = (template: PodTemplateSpec | undefined): boolean =
 export const allowsOnePod = (deployment: Deployment): boolean =>
   (deployment.spec.replicas ?? 1) <= 1 &&
   (whyNoSurge(deployment) !== undefined || fastFailoverChoiceOf(deployment.spec.template) !== true);
+
+/** Returns the name of the set's workload if that has one replica, which must be alone with its data. */
+export function onlyWriterOf(
+  set: KubernetesObject,
+  replicas: number,
+  template: PodTemplateSpec | undefined,
+  lookups: WorkloadLookups,
+): string | undefined {
+  if (controllerOf(set) === undefined)
+    return replicas <= 1 && needsOneWriter(template) ? set.metadata?.name : undefined;
+
+  const deployment = deploymentOf(set as ReplicaSet, lookups);
+  return deployment && allowsOnePod(deployment) && hasData(template?.spec) ? deployment.metadata.name : undefined;
+}
 
 /** Whether the Job runs one pod at a time, which must be alone with its data. */
 export const isOnlyWriterJob = ({ spec: { parallelism = 1, completions = parallelism, template } }: Job): boolean =>

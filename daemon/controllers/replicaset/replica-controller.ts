@@ -4,6 +4,7 @@ import {
   replacementReasonOf,
   whyNotReplaceable,
 } from '../../apimachinery/balsa/pod-replacement.ts';
+import { onlyWriterOf } from '../../apimachinery/balsa/run-twice.ts';
 import { isHeld, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { isPodActive, isPodAvailable, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -35,7 +36,6 @@ import { annotateWriter, Predecessors } from '../workload/predecessors.ts';
 import { slowStart } from '../workload/slow-start.ts';
 import { sameStatus } from '../workload/status-equal.ts';
 import { deleteSurplusFailedPods } from './failed-pods.ts';
-import { onlyWriterOf } from './only-writer.ts';
 import { podsToDelete } from './pod-ranking.ts';
 import { type ReplicaKind, replicaSetKind, replicationControllerKind } from './replica-kind.ts';
 import { isInterimStatus, replicaStatus } from './replica-status.ts';

@@ -1,6 +1,8 @@
 // Decides whether one pod is in trouble, and says why in Balsa's own words.
+
 import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
+import { waitingForOldPod } from '../../apimachinery/balsa/successors.ts';
 import {
   findCondition,
   isConditionTrue,
@@ -82,6 +84,8 @@ function isStarting(pod: Pod, now: number, preparingMs: number): boolean {
 
 const keepsCrashing = 'KeepsCrashing';
 
+const ordinaryReasons = ['ContainerCreating', 'PodInitializing', waitingForOldPod, 'Completed'];
+
 /** Why a pod that should be ready is not, or does not stay so; undefined when all is well. */
 export function podTrouble(pod: Pod, now: number, preparingMs = startingMs): Trouble | undefined {
   const { status, metadata } = pod;
@@ -97,9 +101,9 @@ export function podTrouble(pod: Pod, now: number, preparingMs = startingMs): Tro
   const stopped = statusesOf(pod)
     .filter((one) => !isAboutToRestart(pod, one, now))
     .map(({ state }) => state?.waiting ?? state?.terminated)
-    .find((state) => state?.reason && !['ContainerCreating', 'PodInitializing', 'Completed'].includes(state.reason));
+    .find((state) => state?.reason && !ordinaryReasons.includes(state.reason));
   const scheduled = findCondition(status?.conditions, 'PodScheduled');
-  const unscheduled = scheduled?.status === 'False' ? scheduled : undefined;
+  const unscheduled = scheduled?.status === 'False' && scheduled.reason !== waitingForOldPod ? scheduled : undefined;
   if (!stopped && !unscheduled && !hasFailed(pod) && (isAtWork(pod) || isStarting(pod, now, preparingMs)))
     return ofCrashes;
 

@@ -25,7 +25,6 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: { name: db }
 spec:
-  strategy: { rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } }
   selector: { matchLabels: { app: db } }
   template:
     metadata: { labels: { app: db } }
@@ -45,7 +44,7 @@ spec:
               sleep 9999 & wait
 `;
 
-await t.test('an only replica that must never be two starts after its predecessor has stopped', async (t) => {
+await t.test('an only replica with data starts after its predecessor has stopped', async (t) => {
   await node.start();
   await node.apply(manifest);
   await node.kubectl(['rollout', 'status', 'deployment/db', '--timeout=120s']);
@@ -61,4 +60,10 @@ await t.test('an only replica that must never be two starts after its predecesso
   t.equal(await logAfterStart(2), 'start stop start', 'after a deletion');
   await node.kubectl(['rollout', 'restart', 'deployment/db']);
   t.equal(await logAfterStart(3), 'start stop start stop start', 'in a rollout');
+
+  await node.kubectl(['set', 'image', 'deployment/db', 'db=balsa.local/demo:typo']);
+  await eventually('the failed pull', async () => /ErrImage|PullBackOff/.test(await node.kubectl(['get', 'pods'])));
+  await node.kubectl(['rollout', 'undo', 'deployment/db']);
+  await node.kubectl(['rollout', 'status', 'deployment/db', '--timeout=120s']);
+  t.equal(await logAfterStart(3), 'start stop start stop start', 'a mistyped tag and its rollback stop nothing');
 });

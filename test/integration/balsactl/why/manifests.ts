@@ -9,9 +9,12 @@ export const object = (apiVersion, kind, name, rest = {}, metadata = {}) => ({
   ...rest,
 });
 
-/** `container` and `simulate` go where they belong; the rest is the pod's spec. */
-export function template(app, { container = {}, simulate = undefined, labels = { app }, ...spec } = {}) {
-  const annotations = simulate && { 'balsa.io/simulate': JSON.stringify(simulate) };
+/** `container`, `simulate` and `annotated` go where they belong; the rest is the pod's spec. */
+export function template(
+  app,
+  { container = {}, simulate = undefined, labels = { app }, annotated = undefined, ...spec } = {},
+) {
+  const annotations = simulate ? { ...annotated, 'balsa.io/simulate': JSON.stringify(simulate) } : annotated;
   return {
     metadata: { labels, annotations },
     spec: { terminationGracePeriodSeconds: 1, containers: [{ name: 'main', image, ...container }], ...spec },

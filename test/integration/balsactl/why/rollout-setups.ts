@@ -60,9 +60,12 @@ export const blockedRollouts: Record<string, Setup> = {
     mendedBy: 1,
   },
   'update-with-a-locked-volume': {
-    ...updated(mounting({ hostPath: { path: '/data' } }), {
-      simulate: { exitCode: 1, ready: false, output: 'Unable to lock ./ibdata1' },
-    }),
+    ...updated(
+      { ...mounting({ hostPath: { path: '/data' } }), annotated: { 'balsa.io/fast-failover': 'true' } },
+      {
+        simulate: { exitCode: 1, ready: false, output: 'Unable to lock ./ibdata1' },
+      },
+    ),
     causes: ['CrashLoop', 'RolloutStuck'],
     says: /uses the same volume.*"Recreate"/s,
     // A simulated crash goes on without the old pod.
