@@ -7,7 +7,7 @@ import { isBeingReplaced } from '../apimachinery/balsa/pod-replacement.ts';
 import { isNodeReady, isPodActive, isPodReady } from '../apimachinery/conditions.ts';
 import type { DeploymentStrategy } from '../apimachinery/types/apps-v1.ts';
 import type { PodSpec } from '../apimachinery/types/core-v1.ts';
-import { deployments, nodes, poddisruptionbudgets, pods } from '../apimachinery/types/resources.ts';
+import { deployments, nodes, poddisruptionbudgets, pods, services } from '../apimachinery/types/resources.ts';
 import { type Drainer, drain } from '../cluster/control/drain.ts';
 import { objectKey } from '../controllers/object-key.ts';
 import { HollowRuntime } from '../kubelet/hollow/hollow-runtime.ts';
@@ -64,6 +64,10 @@ async function setUp(t: Test, fastFailover = true) {
     };
     const template = { metadata: { labels: { app } }, spec };
     const selector = { matchLabels: { app } };
+    await client.create(services, {
+      metadata: { namespace, name: app },
+      spec: { selector: { app }, clusterIP: 'None' },
+    });
     await client.create(deployments, { metadata: { namespace, name: app }, spec: { selector, template, strategy } });
     await reaches(app, 'n1 unready');
     await makeReady(app);

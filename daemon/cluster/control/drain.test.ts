@@ -9,6 +9,7 @@ import {
   poddisruptionbudgets,
   pods,
   replicasets,
+  services,
 } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { drain } from './drain.ts';
@@ -90,6 +91,7 @@ async function drainDatabase(data: object, turns: number, seconds: number): Prom
   const ownedBy = (kind: string) => [{ apiVersion: 'apps/v1', kind, name: 'web', uid: kind, controller: true }];
   const { metadata, spec } = workload('web', { replicas: 1 });
   client.seed(nodes, node('a'));
+  client.seed(services, { metadata, spec: { selector: { app: 'web' } } });
   client.seed(deployments, { metadata: { ...metadata, uid: 'Deployment' }, spec });
   client.seed(replicasets, {
     metadata: { ...metadata, uid: 'ReplicaSet', ownerReferences: ownedBy('Deployment') },

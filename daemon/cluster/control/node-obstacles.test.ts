@@ -8,6 +8,7 @@ import {
   poddisruptionbudgets,
   pods,
   replicasets,
+  services,
 } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { reportedVolume } from '../../local-path/rules/replication/testing/reported-volume.ts';
@@ -87,6 +88,7 @@ t.test('a budget is an obstacle, unless the replacement that a drain starts firs
     const selector = { matchLabels: metadata.labels };
     const spec = { replicas: 1, selector, template: { metadata, spec: { containers: [] } } };
     const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
+    client.seed(services, { metadata, spec: { selector: metadata.labels } });
     client.seed(deployments, { metadata, spec: { ...spec, strategy } });
     client.seed(replicasets, { metadata: ownedBy('Deployment'), spec });
     const ready = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };

@@ -74,19 +74,27 @@ t.test('an abandoned request ends with the cordon, or after ten minutes', async 
 
 t.test("a dead machine's pod leaves the endpoints, and is replaced at once", async (t) => {
   const cluster = await ThreeNodes.start(t);
-  await cluster.deploy('a');
+  await cluster.deploy('ac');
   await cluster.judge('a', 'MachineUnreachable');
-  t.equal(await cluster.layout(), 'a:NodeLost:unready pending');
+  t.equal(await cluster.layout(), 'a:NodeLost:unready c pending');
   await cluster.judge('a');
-  t.equal(await cluster.layout(), 'a:unready', 'a pod that fits nowhere else is still there when its node returns');
+  t.equal(await cluster.layout(), 'a:unready c', 'a pod that fits nowhere else is still there when its node returns');
   await cluster.judge('a', 'MachineUnreachable');
   await cluster.place('b');
-  t.equal(await cluster.layout(), 'b');
+  t.equal(await cluster.layout(), 'b c');
+});
+
+t.test('an only replica without a Service is not replaced early', async (t) => {
+  const cluster = await ThreeNodes.start(t);
+  await cluster.deploy('a');
+  await cluster.client.delete(services, web);
+  await cluster.judge('a', 'MachineUnreachable');
+  await cluster.pass(80);
+  t.equal(await cluster.layout(), 'a:unready');
 });
 
 t.test("a dead machine's pod stays Ready while it is a Service's last endpoint", async (t) => {
   const cluster = await ThreeNodes.start(t);
-  cluster.client.seed(services, { metadata: web, spec: { selector: { app: 'web' } } });
   await cluster.deploy('a');
   await cluster.judge('a', 'MachineUnreachable');
   t.equal(await cluster.layout(), 'a:NodeLost pending');
@@ -103,11 +111,11 @@ t.test('an only replica that writes to a share is not replaced early, whoever as
 
 t.test("another scheduler's pod is replaced once its node is tainted", async (t) => {
   const cluster = await ThreeNodes.start(t);
-  await cluster.deploy('a', {}, { schedulerName: 'other' });
+  await cluster.deploy('ac', {}, { schedulerName: 'other' });
   await cluster.judge('a', 'MachineUnreachable');
-  t.equal(await cluster.layout(), 'a:unready');
+  t.equal(await cluster.layout(), 'a:unready c');
   await cluster.pass(80);
-  t.equal(await cluster.layout(), 'a:NodeLost:unready pending');
+  t.equal(await cluster.layout(), 'a:NodeLost:unready c pending');
 });
 
 t.test('a new leader lets a node refute an old verdict', async (t) => {
@@ -137,7 +145,6 @@ for (const [name, options, spec, verdict] of [
 ] as const)
   t.test(`Kubernetes' rules apply ${name}`, async (t) => {
     const cluster = await ThreeNodes.start(t, options);
-    cluster.client.seed(services, { metadata: web, spec: { selector: { app: 'web' } } });
     await cluster.deploy('a', spec);
     await cluster.judge('a', verdict);
     t.equal(await cluster.layout(), 'a');
@@ -147,7 +154,6 @@ for (const [name, options, spec, verdict] of [
 
 t.test("a silent balsad's only replica serves until its replacement is Ready", async (t) => {
   const cluster = await ThreeNodes.start(t);
-  cluster.client.seed(services, { metadata: web, spec: { selector: { app: 'web' } } });
   await cluster.deploy('a');
   await cluster.judge('a', 'DaemonSilent');
   await cluster.pass(40);
@@ -160,7 +166,6 @@ t.test("a silent balsad's only replica serves until its replacement is Ready", a
 
 t.test("a Service's last endpoint stays while its machine answers", async (t) => {
   const cluster = await ThreeNodes.start(t);
-  cluster.client.seed(services, { metadata: web, spec: { selector: { app: 'web' } } });
   await cluster.deploy('ab', recreate);
   await cluster.setCondition(pods, await cluster.podOn('b'), { type: 'Ready', status: 'False' });
   await cluster.judge('a', 'DaemonSilent');

@@ -9,7 +9,7 @@ import { isPodActive, isPodReady } from '../../../apimachinery/conditions.ts';
 import type { KubernetesObject, Resource } from '../../../apimachinery/resource.ts';
 import { type PodFields, workload } from '../../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../../apimachinery/types/core-v1.ts';
-import { deployments, nodes, pods } from '../../../apimachinery/types/resources.ts';
+import { deployments, nodes, pods, services } from '../../../apimachinery/types/resources.ts';
 import { objectKey } from '../../object-key.ts';
 import { TestCluster, type TestClusterOptions } from '../../testing/test-cluster.ts';
 
@@ -32,8 +32,10 @@ export class ThreeNodes extends TestCluster {
     return cluster;
   }
 
-  /** Runs the Deployment `web`, with a replica on each of the nodes in `places`. */
+  /** Runs the Deployment `web` behind a Service, with a replica on each of the nodes in `places`. */
   async deploy(places: string, spec: object = {}, fields: PodFields = {}): Promise<void> {
+    const service = { metadata: { namespace: 'default', name: 'web' }, spec: { selector: { app: 'web' } } };
+    if ((await this.all(services)).length === 0) this.client.seed(services, service);
     await this.client.create(deployments, workload('web', { replicas: places.length, ...spec }, fields));
     await this.advance(1);
     for (const name of places) await this.place(name);

@@ -10,6 +10,8 @@ async function strand(site: AdviceSite, kind: string): Promise<void> {
   const manifest = JSON.stringify({ apiVersion: 'apps/v1', kind, ...workload('stranded', {}, fields) });
   await site.moveDatabaseTo(first);
   await site.sh(`kubectl cordon ${first.name}; echo '${manifest}' | kubectl create -f -`);
+  // An only replica without a Service is never replaced early.
+  await site.sh('kubectl create service clusterip stranded --tcp=8080');
   await site.sh(`kubectl rollout status ${kind}/stranded; kubectl uncordon ${first.name}`);
   await site.switchOff(second);
   second.node.namespace.connect(false);
@@ -36,7 +38,7 @@ export const lostNodeTrials: Record<string, Trial> = {
       const { text } = await site.trySh(`balsactl why node/${site.second.name}`);
       await site.sh(/kubectl taint node \S+ \S+- /.exec(text)[0]);
     },
-    tidy: 'kubectl delete statefulset/stranded',
+    tidy: 'kubectl delete statefulset/stranded service/stranded',
   },
   'stranded-deployment': {
     actions: ['balsactl config set'],
@@ -47,6 +49,6 @@ export const lostNodeTrials: Record<string, Trial> = {
     ask: 'balsactl status',
     advice: /(balsactl config set fast-failover=true)/,
     follow: moveAndReturn,
-    tidy: 'kubectl delete deployment/stranded',
+    tidy: 'kubectl delete deployment/stranded service/stranded',
   },
 };
