@@ -8,6 +8,7 @@ import { NotEnoughSpace, type SpareSpace } from '../lib/spare-space.ts';
 import type { DiskUnit } from './disk-usage.ts';
 import type { FileSystems } from './file-systems.ts';
 import { freeSpaceAt } from './free-space.ts';
+import { trashSpace } from './trash-space.ts';
 
 export type DiskAmounts = Readonly<Record<DiskUnit, number>>;
 
@@ -86,26 +87,32 @@ export class DiskReserve implements SpareSpace {
     return new DiskReserve(disk, [...places, { path: directory }], options);
   }
 
-  /** The bytes that a new write may take. */
+  /** The bytes that a new write may take, including those that the trash would give up. */
   async spareBytes(): Promise<number> {
-    const supplies = (await this.#measure()).filter(({ unit }) => unit === 'bytes');
+    const supplies = (await this.#withTrash(await this.#measure())).filter(({ unit }) => unit === 'bytes');
     return Math.min(...supplies.map((supply) => this.#spare(supply, 'toBegin')));
   }
 
-  /** Rejects with `NotEnoughSpace` unless that much fits now. */
+  /** Rejects with `NotEnoughSpace` unless that much fits now. The trash gives way, if that can make it fit. */
   async require(needed: DiskAmounts): Promise<void> {
+    const supplies = await this.#measure();
+    if (this.#lacking(supplies, needed) === undefined) return;
+
+    this.#require(await this.#withTrash(supplies), needed);
+    await trashSpace().giveWay(this.#disk, async () => this.#lacking(await this.#measure(), needed) !== undefined);
     this.#require(await this.#measure(), needed);
   }
 
   /** Runs `write` if that much fits. If it might not fit beside other writes to the disk, those end first. */
   async book<T>(needed: DiskAmounts, write: () => Promise<T>): Promise<T> {
     for (;;) {
-      const supplies = await this.#measure();
-      this.#require(supplies, needed);
+      await this.require(needed);
 
+      const supplies = await this.#measure();
       const others = [...bookings].filter(({ disk }) => disk === this.#disk);
       const total = (unit: DiskUnit): number => others.reduce((sum, other) => sum + other.needed[unit], needed[unit]);
-      if (supplies.every((supply) => total(supply.unit) <= this.#spare(supply, 'toBegin'))) break;
+      if (others.length === 0 || supplies.every((supply) => total(supply.unit) <= this.#spare(supply, 'toBegin')))
+        break;
       await unlessAborted(Promise.race(others.map(({ ended }) => ended)), this.#options.signal);
     }
 
@@ -121,7 +128,13 @@ export class DiskReserve implements SpareSpace {
       // A disk that does not answer is reported by the program that writes to it.
       const supplies = await this.#measure().catch((): Supply[] => []);
       const short = supplies.find((supply) => this.#spare(supply, 'toGoOn') < 0);
-      if (short !== undefined && !until.aborted)
+      const isShort = async () => (await this.#measure()).some((supply) => this.#spare(supply, 'toGoOn') < 0);
+      const hasEnded =
+        short !== undefined &&
+        (await trashSpace()
+          .giveWay(this.#disk, isShort)
+          .catch(() => false));
+      if (short !== undefined && !hasEnded && !until.aborted)
         return new NotEnoughSpace(`not enough free space: ${this.#describe(short, 'toGoOn')}`);
 
       const lastsMs = supplies.map((supply) => this.#spare(supply, 'toGoOn') / units[supply.unit].maxPerMs);
@@ -160,6 +173,15 @@ export class DiskReserve implements SpareSpace {
     return supplies.filter(({ capacity }) => capacity > 0);
   }
 
+  async #withTrash(supplies: readonly Supply[]): Promise<Supply[]> {
+    const trash = await trashSpace().sizeOn(this.#disk);
+    return supplies.map((supply) => ({ ...supply, available: supply.available + trash[supply.unit] }));
+  }
+
+  #lacking(supplies: readonly Supply[], needed: DiskAmounts): Supply | undefined {
+    return supplies.find((supply) => needed[supply.unit] > this.#spare(supply, 'toBegin'));
+  }
+
   #spare({ unit, available, capacity, evictionSignal }: Supply, phase: 'toBegin' | 'toGoOn'): number {
     const { thresholds, files } = this.#options;
     const applying = thresholds.filter(({ signal }) => signal === evictionSignal);
@@ -169,7 +191,7 @@ export class DiskReserve implements SpareSpace {
   }
 
   #require(supplies: readonly Supply[], needed: DiskAmounts): void {
-    const short = supplies.find((supply) => needed[supply.unit] > this.#spare(supply, 'toBegin'));
+    const short = this.#lacking(supplies, needed);
     if (short === undefined) return;
 
     const amount = needed[short.unit];

@@ -2,11 +2,12 @@ import type { FillingDisk } from '../apimachinery/balsa/low-space.ts';
 import { findFileSystems } from '../host/file-systems.ts';
 import { namesIn, removeTree } from '../host/files.ts';
 import { podDirectory } from '../host/pod-directory.ts';
+import { setTrashSpace } from '../host/trash-space.ts';
 import { within } from '../lib/bounded-wait.ts';
 import { failureOf } from '../lib/components/component.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
 import { every, type Periodic } from '../lib/periodic.ts';
-import { LocalPathVolumes, podsUsingDirectory } from '../local-path/node/index.ts';
+import { LocalPathVolumes, podsUsingDirectory, Trash } from '../local-path/node/index.ts';
 import { classPathsOf, diskOf } from '../local-path/rules/free-space.ts';
 import type { QosTiers } from './container/qos-tiers.ts';
 import type { KubeletContext } from './context.ts';
@@ -74,6 +75,7 @@ export class Housekeeping {
   readonly #removing = new Set<string>();
   readonly #stopping = new AbortController();
   #space: SpaceWatch | undefined;
+  #trashSpace: Disposable | undefined;
 
   constructor(options: HousekeepingOptions) {
     this.#options = options;
@@ -102,7 +104,11 @@ export class Housekeeping {
       .catch((err: unknown) => context.logger.warn({ err }, 'cannot list images'));
     const storage = new PodStorage(context, this.#options.containerdStore);
     const { signal } = this.#stopping;
+    const isSimulated = context.simulation !== undefined;
+    const trash = new Trash({ client: context.client, logger: context.logger, nodeName, dataDir, fileSystems, signal });
+    if (!isSimulated && !this.#options.isOffline) this.#trashSpace = setTrashSpace(trash);
     const eviction = new EvictionManager({
+      trash,
       context,
       workers,
       health,
@@ -113,7 +119,6 @@ export class Housekeeping {
       refreshNode,
       signal,
     });
-    const isSimulated = context.simulation !== undefined;
     const localPaths = new LocalPathVolumes({
       client: context.client,
       watched: context.watched,
@@ -126,6 +131,7 @@ export class Housekeeping {
         // The first claim of a new class waits for this.
         if (classPathsOf(node).some((path) => diskOf(node, path) === undefined)) refreshNode();
         await context.localPaths.replication?.followVolumesOf(node);
+        if (!isSimulated) trash.report(node);
       },
       userOf: (directory) => podsUsingDirectory(workers, directory)[0]?.metadata.name,
     });
@@ -146,6 +152,7 @@ export class Housekeeping {
       { name: 'OOM kills', everyMs: 10_000, run: oomKillReporter(context, workers) },
       { name: 'eviction', everyMs: 2000, run: () => eviction.check() },
       { name: 'local volumes', everyMs: 5000, simulated: true, overlaps: true, run: () => localPaths.reclaim() },
+      { name: 'trash', everyMs: 2000, run: () => trash.check() },
       { name: 'orphaned volumes', everyMs: 15_000, run: () => localPaths.reportOrphans() },
       { name: 'missing volumes', everyMs: 15_000, run: () => context.localPaths.checkAll(signal) },
       { name: 'space of volumes', everyMs: 60_000, overlaps: true, run: () => space.check() },
@@ -160,6 +167,7 @@ export class Housekeeping {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
+    this.#trashSpace?.[Symbol.dispose]();
     await within(choreWaitMs, Promise.all(this.#timers.map((timer) => timer.stop())));
   }
 

@@ -58,7 +58,7 @@ export const leaderComponents = {
   }),
   'volume-backups': on('leader', {
     when: backsUp,
-    needs: ['store', 'leader', 'informers'],
+    needs: ['certificates', 'store', 'api', 'leader', 'informers'],
     start: async (needs, context) => (await import('./server-backups.ts')).startVolumeBackups(needs, context),
     children: (backups: { statuses(): ComponentStatus[] }) => backups.statuses(),
   }),

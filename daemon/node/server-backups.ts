@@ -12,6 +12,7 @@ import type { ComponentStatus } from '../lib/components/component.ts';
 import {
   BackupController,
   type BackupRunWatch,
+  backUpTrash,
   backupStatuses,
   resticActions,
   watchBackupRuns,
@@ -23,9 +24,17 @@ import { staleLockMs } from '../restic/run-restic.ts';
 import { administrator } from './identities.ts';
 import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
+import { trashOfNodes } from './server-trash.ts';
+import { gatewayOf } from './server-volumes.ts';
 
 export async function startVolumeBackups(
-  { store: { running }, leader, informers }: NodeNeeds<'store' | 'leader' | 'informers'>,
+  {
+    certificates: { pki },
+    store: { running },
+    api,
+    leader,
+    informers,
+  }: NodeNeeds<'certificates' | 'store' | 'api' | 'leader' | 'informers'>,
   context: NodeContext,
 ): Promise<{ statuses(): ComponentStatus[] }> {
   const { config, logger } = context;
@@ -57,6 +66,13 @@ export async function startVolumeBackups(
   });
   const events = createEventRecorder(client, { component: 'balsa-volumes', logger });
   const controller = new BackupController({ config: backupConfig, actions, client, informers, events, clock, logger });
+  const ofTrash = backUpTrash({
+    ...{ ...backupConfig, store: running, dataDir: config.dataDir, client, informers, clock, logger },
+    trash: trashOfNodes(pki, client, api.kubeletDialer),
+    gateway: gatewayOf(pki, config),
+    isServer: async (node) => (await serverNamesOf({ running })).includes(node),
+  });
+  context.onStop(() => ofTrash.stop());
   await withInformers(controller, informers, context);
   return { statuses: () => backupStatuses(controller.report()) };
 }

@@ -27,6 +27,7 @@ import { auditOptionsOf } from './audit-options.ts';
 import { administrator } from './identities.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { clientTlsOf } from './server-api.ts';
+import { trashOfNodes } from './server-trash.ts';
 import { reportOf } from './support/report.ts';
 
 export type EarlyControl = ReturnType<typeof openControlEarly>;
@@ -123,6 +124,11 @@ export function startEarlyControl(
     sharedPlugins: () => state.sharedPlugins,
     kubeletDialer: (name, address) => state.kubeletDialer?.(name, address),
     ownReport: (request) => reportOf({ config, env: process.env, components: node.components }, request),
+    trashOfNodes: (client) =>
+      trashOfNodes(pki, client, (name, address) => {
+        if (state.kubeletDialer === undefined) throw apiError('ServiceUnavailable', 'this server is starting');
+        return state.kubeletDialer(name, address);
+      }),
     async runVolumeJob(client, job, caller, signal) {
       const { kubeletDialer: dialerFor } = state;
       if (dialerFor === undefined) throw apiError('ServiceUnavailable', 'this server is starting');

@@ -1,13 +1,18 @@
 import { createEventRecorder } from '../client/event-recorder.ts';
+import type { LivePki } from '../cluster/pki/live-pki.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
+import type { Config } from '../config/config.ts';
 import { systemClock } from '../lib/clock.ts';
 import {
   cloneSteps,
   convertSteps,
   importSteps,
+  keepClaimRecords,
   loadBackupSteps,
   moveSteps,
+  nodeTrash,
   secondCopySteps,
+  trashSteps,
   VolumeOperationController,
 } from '../local-path/leader/index.ts';
 import type { StreamJobs } from '../local-path/rules/job.ts';
@@ -18,6 +23,14 @@ import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
 import { startVolumeReplication } from './server-replication.ts';
+
+/** What an agent needs to reach the backup gateway. */
+export const gatewayOf = (pki: LivePki, config: Config) =>
+  live({
+    secret: () => gatewaySecretOf(pki),
+    caCert: () => pki.cas.ca.cert,
+    relayPort: () => config.apiRelayPort,
+  });
 
 export async function startVolumeOperations(
   {
@@ -37,11 +50,7 @@ export async function startVolumeOperations(
       ...backupConfig,
       store: store.running,
       dataDir: config.dataDir,
-      gateway: live({
-        secret: () => gatewaySecretOf(pki),
-        caCert: () => pki.cas.ca.cert,
-        relayPort: () => config.apiRelayPort,
-      }),
+      gateway: gatewayOf(pki, config),
       isServer: async (node) => (await serverNamesOf(store)).includes(node),
     });
   const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });
@@ -58,11 +67,15 @@ export async function startVolumeOperations(
   const kubelets = { client, agent, dialerFor: api.kubeletDialer, ownJobs };
   const replication = startVolumeReplication({ store, informers }, kubelets, context);
   onStop(() => replication.stop());
+  const secret = (): string => gatewaySecretOf(pki);
+  const records = keepClaimRecords({ client, informers, secret, clock: systemClock, logger });
+  onStop(() => records.stop());
   const controller = new VolumeOperationController({
     client,
     informers,
     kubelets,
     dataSteps: { ...moveSteps, ...convertSteps, ...cloneSteps, ...importSteps, ...secondCopySteps, ...backups },
+    trashSteps: trashSteps(nodeTrash(kubelets, secret)),
     events: createEventRecorder(client, { component: 'balsa-volumes', logger }),
     clock: systemClock,
     logger,

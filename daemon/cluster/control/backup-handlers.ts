@@ -1,5 +1,5 @@
 import type { BackupsService } from '../../../proto/generated/balsa/control/v1/backups.ts';
-import { loadBackupRequest, loadBackups, loadRestore } from '../../local-path/control-api/index.ts';
+import { loadBackupRequest, loadBackups, loadRestore, loadTrash } from '../../local-path/control-api/index.ts';
 import { type Handlers, unary } from './call-adapters.ts';
 import type { ClusterBackupServer } from './cluster-snapshot.ts';
 
@@ -17,4 +17,6 @@ export const backupHandlers = (server: () => ClusterBackupServer): Handlers<Back
   ),
   restore: unary(async (caller, request) => (await loadRestore()).restoreBackup(server(), caller, request)),
   grant: unary(async ({ identity }, request) => (await loadRestore()).grant(server(), identity, request)),
+  listTrash: unary(async ({ identity }, request) => (await loadTrash()).listTrash(server(), identity, request)),
+  eraseTrash: unary(async ({ identity }, request) => (await loadTrash()).eraseTrash(server(), identity, request)),
 });

@@ -43,10 +43,12 @@ import { type UpgradeStep, UpgradesService } from '../../../proto/generated/bals
 import { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { CallFilters } from '../../apimachinery/balsa/call-filters.ts';
+import type { ApiClient } from '../../client/api-client.ts';
 import type { Config } from '../../config/options.ts';
 import type { ComponentStatus } from '../../lib/components/component.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { volumesOn } from '../../local-path/control-api/index.ts';
+import type { NodeTrash } from '../../local-path/rules/trash.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
 import { startGrpcServer } from '../../transport/grpc/server.ts';
 import type { AcceptConnection } from '../../transport/shared-port/port-router.ts';
@@ -119,6 +121,7 @@ export interface ControlServerOptions {
   readonly kubeletDialer?: KubeletDialer;
   readonly ownReport: ReportRouting['ownReport'];
   readonly runVolumeJob: RunVolumeJob;
+  readonly trashOfNodes: (client: ApiClient) => NodeTrash;
   readonly testNotifications: (settings: ServerSettings) => Promise<TestNotificationsResponse>;
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -372,7 +375,12 @@ export async function startControlServer(
 ): Promise<{ port: number; accept: AcceptConnection; stop(): Promise<void> }> {
   const { logger, listen, tls } = options;
   const client = () => removalOf(options).client;
-  const backupServer = () => ({ client: client(), config: options.config, store: options.store });
+  const backupServer = () => ({
+    client: client(),
+    config: options.config,
+    store: options.store,
+    trash: options.trashOfNodes(client()),
+  });
   const methods = new Map([
     ...serveService(ControlService, controlHandlers(options), options),
     ...serveService(SettingsService, settingsHandlers(options), options),

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { podsCgroupPath } from '../../host/cgroup-names.ts';
 import type { FileSystems } from '../../host/file-systems.ts';
+import type { Trash } from '../../local-path/node/index.ts';
 import { cgroupUsage } from '../container/cgroup-usage.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
@@ -19,6 +20,7 @@ import {
   describeShortage,
   evictionMessage,
   isDiskFull,
+  type Reading,
   readSignals,
   type Shortage,
   withResticStartUpMemory,
@@ -56,6 +58,8 @@ export interface EvictionOptions {
   readonly fileSystems: () => Promise<FileSystems>;
   /** The limit of the `kubepods` cgroup; 0: none. */
   readonly podsMemoryBytes: number;
+  /** The trash of deleted volumes, which gives way first. */
+  readonly trash?: Pick<Trash, 'isGivingWay'>;
   readonly refreshNode: () => void;
   /** Aborted when the kubelet stops. */
   readonly signal: AbortSignal;
@@ -116,8 +120,10 @@ export class EvictionManager {
     const workingSetBytes = async (): Promise<number> =>
       (await cgroupUsage(podsCgroupPath(cgroups), cgroups)).workingSetBytes;
     const sources = { ...(await fileSystems()), pods: limitBytes === 0 ? undefined : { limitBytes, workingSetBytes } };
-    const readings = await readSignals(sources, (err) => logger.warn({ err }, 'cannot read an eviction signal'));
-    await usageRecorder.offer(readings).catch(this.#warn("cannot record the node's usage"));
+    const read = () => readSignals(sources, (err) => logger.warn({ err }, 'cannot read an eviction signal'));
+    const all = await read();
+    await usageRecorder.offer(all).catch(this.#warn("cannot record the node's usage"));
+    const readings = await this.#withoutDisksWithTrash(all, sources, read);
     this.#filling = fillingDisks(readings, context.settings.eviction.thresholds, this.#filling);
     this.#options.health.fillingDisks = this.#filling.map(({ fileSystem = 'node', resource, evictsPods }) => ({
       path: sources[fileSystem] ?? sources.node,
@@ -125,6 +131,21 @@ export class EvictionManager {
       evictsPods,
     }));
     return this.#thresholds.update(readings.map(withResticStartUpMemory));
+  }
+
+  /** A disk that fills is neither reported nor a cause of evictions while its trash can still give way. */
+  async #withoutDisksWithTrash(readings: Reading[], paths: FileSystems, read: () => Promise<Reading[]>) {
+    const { context, trash } = this.#options;
+    const fillingOf = (readings: readonly Reading[], before: readonly Reading[]) =>
+      new Set(fillingDisks(readings, context.settings.eviction.thresholds, before).map(({ fileSystem }) => fileSystem));
+    let rest = readings;
+    for (const fileSystem of fillingOf(readings, this.#filling)) {
+      const isShort = async (): Promise<boolean> => fillingOf(await read(), []).has(fileSystem);
+      const path = paths[fileSystem ?? 'node'] ?? paths.node;
+      if (await trash?.isGivingWay(path, isShort).catch(this.#warn('cannot read the trash')))
+        rest = rest.filter((reading) => reading.fileSystem !== fileSystem);
+    }
+    return rest;
   }
 
   #reportPressure(shortages: readonly Shortage[], fileSystems: FileSystems): void {

@@ -13,6 +13,7 @@ import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { type FileSystemUsage, fileSystemUsage, statsTimeoutMs } from '../../host/file-system-usage.ts';
 import type { FileSystems } from '../../host/file-systems.ts';
+import { trashSpace } from '../../host/trash-space.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { backingOf } from '../../local-path/node/index.ts';
@@ -102,7 +103,9 @@ export class SpaceWatch {
     const before = this.#disks;
     const ofDisks = [...disks].sort().map(async (path) => {
       const usage = await measure(path).catch(unmeasured);
-      return [path, usage ? shortageOf(usage, before.get(path)) : before.get(path)] as const;
+      if (usage === undefined) return [path, before.get(path)] as const;
+      const availableBytes = usage.availableBytes + trashSpace().bytesIn([path]);
+      return [path, shortageOf({ ...usage, availableBytes }, before.get(path))] as const;
     });
     this.#disks = new Map(await Promise.all(ofDisks));
   }

@@ -20,6 +20,7 @@ import { ResticError } from '../../restic/errors.ts';
 import { whyFilesAreMissing } from '../../restic/missing-files.ts';
 import { optedOutReason, optsOutOfBackups, otherVolumeReason } from '../rules/backup-opt-out.ts';
 import { backupOriginOf } from '../rules/backup-ownership.ts';
+import type { NodeTrash, TrashEntry } from '../rules/trash.ts';
 import { claimsExcludedBy } from '../rules/velero-excludes.ts';
 import { localPathOf } from '../rules/volume.ts';
 import { type Doubts, withDoubts } from './backup-doubts.ts';
@@ -30,10 +31,13 @@ export interface BackupServer {
   readonly client: ApiClient;
   readonly config: Config;
   readonly store: Parameters<typeof backupOriginOf>[1];
+  readonly trash: NodeTrash;
 }
 
-export interface VisibleBackup extends Backup, Doubts {
-  readonly origin: '' | 'deleted claim' | 'earlier namespace' | 'other cluster';
+export interface VisibleBackup extends Backup, Partial<Doubts> {
+  readonly origin: '' | 'deleted claim' | 'earlier namespace' | 'other cluster' | 'unverified';
+  /** Set for an entry of the trash. */
+  readonly trashCause?: TrashEntry['cause'];
   /** True if this cluster made the backup since the cluster was last restored. */
   readonly isOfThisIncarnation: boolean;
 }
@@ -54,7 +58,7 @@ export function writableRepositoryOf(server: BackupServer): Repository {
 }
 
 export const isForeign = ({ origin }: Pick<VisibleBackup, 'origin'>): boolean =>
-  origin === 'earlier namespace' || origin === 'other cluster';
+  origin !== '' && origin !== 'deleted claim';
 
 const inNamespace = (namespace: string) => (namespace === '' ? {} : { namespace });
 
@@ -80,6 +84,13 @@ export async function requireFiles(server: BackupServer, backup: Backup): Promis
     );
 }
 
+/** Rejects unless the caller may list the claims, or get the one that is named. */
+export function requireListing(client: ApiClient, caller: Identity, { namespace, claim }: ClaimName): Promise<void> {
+  const isNamed = claim !== '' && namespace !== '';
+  const verb = isNamed ? { verb: 'get', name: claim } : { verb: 'list' };
+  return requireAllowed(client, caller, { resource: claims, ...inNamespace(namespace), ...verb });
+}
+
 /** The backups of volumes that the caller may see, newest first. An empty `namespace` or `claim` means all. */
 export async function visibleListing(
   server: BackupServer,
@@ -88,12 +99,7 @@ export async function visibleListing(
 ): Promise<Omit<Listing, 'backups'> & { backups: VisibleBackup[] }> {
   const { client, config, store } = server;
   const scope = inNamespace(namespace);
-  const isNamed = claim !== '' && namespace !== '';
-  await requireAllowed(client, caller, {
-    resource: claims,
-    ...scope,
-    ...(isNamed ? { verb: 'get', name: claim } : { verb: 'list' }),
-  });
+  await requireListing(client, caller, { namespace, claim });
   if (ifConfigured && config.backupConfig === '') return { backups: [], unreadable: [], warnings: [] };
   const repository = repositoryOf(server);
   const filter = { kind: 'volume', ...scope, claim: claim || undefined } as const;
@@ -138,6 +144,7 @@ export function backupReply(backup: VisibleBackup): VolumeBackup {
     isOfThisIncarnation: backup.isOfThisIncarnation,
     isOfOtherLine: backup.isOfOtherLine,
     doubt: backup.doubt,
+    trashCause: backup.trashCause,
     acceptsLive: backup.acceptsLive !== undefined,
     groupSize: groupSizeOf(backup),
     scheduled: backup.orderedBy === 'schedule',

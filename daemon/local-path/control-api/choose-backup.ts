@@ -5,7 +5,9 @@ import type { Identity } from '../../apimachinery/identity.ts';
 import { consistentAlternativeTo } from '../../restic/backup-groups.ts';
 import { takenWith } from '../../restic/backup-order.ts';
 import { flagsToRestore, hasId, shortId } from '../../restic/backups.ts';
+import { isTrashId } from '../rules/trash.ts';
 import { type BackupServer, backupReply, requireFiles, type VisibleBackup, visibleListing } from './backups.ts';
+import { type Choice, chooseDeletedFiles, chooseNamedEntry } from './choose-trash.ts';
 import { type ClaimName, isAllowed } from './claims.ts';
 
 /**
@@ -64,22 +66,36 @@ export function requireNoChoice(backups: readonly VisibleBackup[], latest: Visib
   );
 }
 
-/** Returns the namespace's backup with the ID `id`. If `id` is empty, returns the claim's latest backup. */
+/**
+ * Returns the namespace's backup, or entry of the trash, with the ID `id`. If `id` is empty, returns the claim's latest
+ * backup, or the newer files of a deleted claim of that name.
+ */
 export async function chooseBackup(
   server: BackupServer,
   caller: Identity,
   { namespace, claim }: ClaimName,
   id: string,
-): Promise<{ backup: VisibleBackup; others: OtherBackup[] }> {
+): Promise<Choice> {
+  if (isTrashId(id)) return chooseNamedEntry(server, caller, namespace, id);
+
   const listsAll =
     id !== '' ||
     (await isAllowed(server.client, caller, { verb: 'list', resource: 'persistentvolumeclaims', namespace }));
+  const visible = { namespace, claim: listsAll ? '' : claim };
   const { backups, unreadable, warnings } = await visibleListing(server, caller, {
-    namespace,
-    claim: listsAll ? '' : claim,
+    ...visible,
+    ifConfigured: id === '',
   });
   const backup =
     id === '' ? latestOf(backups.filter((one) => one.claim === claim)) : backups.find((one) => hasId(one, id));
+  const deleted =
+    id === '' && (await chooseDeletedFiles(server, caller, { name: { namespace, claim }, visible }, backup));
+  if (deleted) return deleted;
+  if (backup === undefined && server.config.backupConfig === '')
+    throw apiError(
+      'BadRequest',
+      `no backup repository is set, and the trash has no files of a deleted claim ${namespace}/${claim}: see balsactl volume trash -n ${namespace}`,
+    );
   if (backup === undefined)
     throw apiError('NotFound', [...warnings, whyNoBackup(backups, { namespace, claim }, id)].join('; '));
   if (id === '' && backup.isLastMissing && unreadable.length > 0)

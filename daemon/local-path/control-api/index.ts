@@ -11,3 +11,4 @@ export { describeVolumes, replicationAtRemovalOf, volumesOn } from './stranded.t
 export const loadBackups = (): Promise<typeof import('./backups.ts')> => import('./backups.ts');
 export const loadBackupRequest = (): Promise<typeof import('./request-backup.ts')> => import('./request-backup.ts');
 export const loadRestore = (): Promise<typeof import('./restore.ts')> => import('./restore.ts');
+export const loadTrash = (): Promise<typeof import('./trash.ts')> => import('./trash.ts');

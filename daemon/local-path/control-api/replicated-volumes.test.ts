@@ -144,7 +144,7 @@ t.test('replaced copies are deleted only once the target has checked the new fil
   await started('pvc-moved finish');
   t.equal(await copiesOf('moved'), 'c:Seed a:Keep b:Keep');
   const remembered = withoutRememberedOperation(await read('moved'));
-  t.equal(withReplacedCopiesDeleted(remembered, operation!.id), undefined, 'a restored store deletes none');
+  t.equal(withReplacedCopiesDeleted(remembered, operation!), undefined, 'a restored store deletes none');
 
   heldJobs.clear();
   t.same([await errorAtEnd('moved'), await copiesOf('moved')], [undefined, 'c:Seed a:Delete b:Delete']);

@@ -21,6 +21,7 @@ import {
 } from '../rules/operation-writes.ts';
 import { type BackupServer, backupReply, type VisibleBackup, visibleBackups } from './backups.ts';
 import { chooseBackup } from './choose-backup.ts';
+import { requireSameNode } from './choose-trash.ts';
 import { type LocalClaim, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
 import { checkPods } from './restore-pods.ts';
@@ -49,6 +50,7 @@ async function memberFor(client: ApiClient, caller: Identity, backup: VolumeBack
   const found = await localClaim(client, caller, 'delete', backup, 'delete the claim, and repeat this command');
   if (found.claim.metadata.deletionTimestamp !== undefined)
     throw apiError('BadRequest', `the claim ${key.name} is being deleted: repeat this command when it is gone`);
+  requireSameNode(backup, backup, found.local);
   await requireReadyNode(client, found.local.node);
   return { ...found, backup };
 }
@@ -151,13 +153,14 @@ export async function restoreGroup(
       `backup ${shortId(backup)} is of the claim ${backup.claim}, not ${claim}: a group is restored only into its own claims`,
     );
 
-  if (request.dryRun && request.backup !== '' && groupSizeOf(backup) > 1)
+  if (request.dryRun && request.backup !== '' && groupSizeOf(backup) > 1 && !backup.trashCause)
     requireLastAttempt(await visibleBackups(server, caller, { namespace, claim }), backup);
 
   const sameMoment = others.filter(({ relation }) => relation === 'same moment').map((other) => other.backup!);
   const partners = [...Map.groupBy(sameMoment, ({ volume }) => volume).values()].map(([newest]) => newest!);
   const backups = [backupReply(backup), ...partners];
   if (backups.length < groupSizeOf(backup)) {
+    if (backup.trashCause) throw apiError('BadRequest', 'the files of the other claims have left the trash');
     const all = await visibleBackups(server, caller, { namespace, claim: '' });
     throw apiError('BadRequest', whyIncomplete(all, backup, backups.length));
   }

@@ -42,6 +42,7 @@ import { sizeToRestore } from '../rules/size.ts';
 import { classDirectoryOf, isLocalPathClass, type LocalPath, localPathRootOf } from '../rules/volume.ts';
 import { type BackupServer, backupReply, isForeign, type VisibleBackup } from './backups.ts';
 import { chooseBackup } from './choose-backup.ts';
+import { requireSameNode } from './choose-trash.ts';
 import { type ClaimName, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
 import { restoreGroup } from './restore-group.ts';
@@ -90,6 +91,7 @@ export async function requestRestore(
   if (target.node !== local.node || target.path !== local.path)
     await requireAllowed(client, caller, { verb: 'update', resource: 'persistentvolumes', name: local.volume });
   const order: OperationSpec = { ...rest, type: 'Restore', backup: backup.id, orderedBy: caller.name };
+  requireSameNode(backup, request, target);
   operationFor(volume, order);
   await requireReadyNode(client, target.node);
   const affected = await checkPods(client, namespace, [claim], force);
@@ -177,7 +179,7 @@ async function newClaim(
       : `create it, or create a claim of another class with dataSourceRef: {apiGroup: balsa.io, kind: VolumeBackup, name: '${shortId(backup)}'}`;
     throw apiError('BadRequest', `the backup's local-path class "${storageClassName}" is gone: ${remedy}`);
   }
-  const node = await nodeFor(client, backup, storageClass, force);
+  const node = backup.trashCause ? backup.node : await nodeFor(client, backup, storageClass, force);
   // Labels and annotations are restored only if the claim keeps its name. A claim with another name is not part of the
   // application, and a tool that prunes by label would delete it.
   const { labels, annotations } = decodeClaimMetadata(name === backup.claim ? backup.claimMetadata : undefined);
@@ -277,7 +279,7 @@ export async function restoreBackup(
   if (claim === '') throw apiError('BadRequest', 'name a claim');
   const { backup, others } = await chooseBackup(server, caller.identity, request, request.backup);
   if (into !== '') {
-    const node = into === backup.claim ? await nodeOfGroup(client, others) : undefined;
+    const node = into === backup.claim && !backup.trashCause ? await nodeOfGroup(client, others) : undefined;
     const operation = await restoreInto(client, caller, { ...backup, node: node ?? backup.node }, request);
     return RestoreBackupResponse.create({ backup: backupReply(backup), operation, others });
   }

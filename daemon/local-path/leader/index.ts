@@ -8,6 +8,9 @@ export type { Kubelets } from './operations/node-jobs.ts';
 export { VolumeOperationController } from './operations/operation-controller.ts';
 export { secondCopySteps } from './operations/second-copies.ts';
 export { replicateOnDemand } from './replication/on-demand.ts';
+export { keepClaimRecords } from './trash/claim-records.ts';
+export { nodeTrash } from './trash/node-trash.ts';
+export { trashSteps } from './trash/restore-steps.ts';
 
 // Only a leader with `--backup-config` loads the steps of backups and restores.
 export const loadBackupSteps = (): Promise<typeof import('./backups/backup-steps.ts')> =>

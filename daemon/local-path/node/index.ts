@@ -17,6 +17,7 @@ export type { JobRunner } from './jobs/job-runner.ts';
 export { interruptedBackupsOf } from './reading/interrupted-backups.ts';
 export { PodFreezes } from './reading/pod-freezes.ts';
 export { ReplicationOnDemand } from './replication/on-demand.ts';
+export { Trash } from './trash/trash.ts';
 
 // A node loads these at their first use.
 export const loadStopCopies = (): Promise<typeof import('./replication/stop-copies.ts')> =>

@@ -15,6 +15,8 @@ export interface GatewayGrant {
   /** The folder of the repository to which the node gets access. */
   readonly folder: string;
   readonly keyId: string;
+  /** Only for the backup of an entry of the trash, which has no operation that could end the grant. */
+  readonly expiresAt?: number;
 }
 
 const signatureOf = (secret: string, payload: string): string =>
@@ -28,7 +30,8 @@ export function issueToken(secret: string, grant: GatewayGrant): string {
 
 /**
  * Verifies a token, and returns the access that it grants. Returns undefined unless a server has signed the token, the
- * operation is still at the step that the token names, and the token's node is still in the cluster.
+ * operation is still at the step that the token names or the token has not expired, and the token's node is still in the
+ * cluster.
  */
 export async function grantOf(client: ApiClient, secret: string, token: string): Promise<GatewayGrant | undefined> {
   const [payload = '', signature = ''] = token.split('.');
@@ -39,6 +42,7 @@ export async function grantOf(client: ApiClient, secret: string, token: string):
     unlessNotFound(client.get(persistentvolumes, { name: grant.volume })),
     unlessNotFound(client.get(nodes, { name: grant.node })),
   ]);
+  if (grant.expiresAt !== undefined) return node && Date.now() < grant.expiresAt ? grant : undefined;
   const { id, step, target } = (volume && operationOf(volume)) ?? {};
   return node && id === grant.operation && step === grant.step && target?.node === grant.node ? grant : undefined;
 }

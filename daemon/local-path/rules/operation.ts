@@ -58,8 +58,10 @@ export interface VolumeOperation {
   readonly target: LocalPath;
   /** The generation that the new files get. A volume's generation rises each time its directory is replaced. */
   readonly generation: number;
-  /** The ID of the restic snapshot to restore. */
+  /** The ID of the restic snapshot to restore, or of an entry in the trash of the target's node. */
   readonly backup?: string;
+  /** True once the leader has checked that the volume may have the files of that entry of the trash. */
+  readonly hasTrashEntry?: boolean;
   /** For a conversion, the volume's capacity afterwards. Unless the user has chosen it, `Fill` sets it. */
   readonly size?: string;
   /** The number of copies afterwards, if the operation changes it. */

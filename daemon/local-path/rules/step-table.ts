@@ -7,7 +7,8 @@
 // - Until `Commit`, the old files are the valid ones, and a failure leads to `Undo`.
 // - `Commit` is one write, which gives the PersistentVolume its new node, path and generation. So
 //   the PersistentVolume is never absent, and its claim is never `Lost`.
-// - The old files are removed only in `CleanUp`, after the target has checked the new ones.
+// - The old files are removed only in `CleanUp`, after the target has checked the new ones. Those
+//   that a restore replaces go into the trash.
 // - From `Stop` until the commit, new pods wait, so nothing writes to files that are about to be
 //   replaced.
 //
@@ -103,6 +104,7 @@ export const stepTable = {
       receive: 'target',
       'copy-locally': 'target',
       restore: 'target',
+      'restore-from-trash': 'target',
       'fill-with-nothing': 'target',
     },
     timeoutMs: longMs,

@@ -123,6 +123,8 @@ export const methodRows: readonly MethodRow[] = [
   { method: 'Backups/SaveClusterSnapshot', admits: administrator },
   { method: 'Backups/Restore', admits: writers, request: claim },
   { method: 'Backups/Grant', admits: writers, request: { namespace: 'default', backup: '00000000' } },
+  { method: 'Backups/ListTrash', admits: writers, request: claim },
+  { method: 'Backups/EraseTrash', admits: writers, request: { namespace: 'default', id: 't0000000' } },
 
   { method: 'Support/Collect', admits: administrator, request: { ...node, timeoutSeconds: 1 } },
   { method: 'Upgrades/Step', admits: administrator, request: node },

@@ -26,6 +26,7 @@ import {
 } from '../../../restic/volume-repositories.ts';
 import { issueToken } from '../../rules/gateway-token.ts';
 import { lastBackupOperationOf } from '../../rules/last-backup.ts';
+import { isTrashId } from '../../rules/trash.ts';
 import { generationOf } from '../../rules/volume.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
 import type { StepContext } from '../operations/step-context.ts';
@@ -44,8 +45,12 @@ export interface AgentBackupOptions {
   };
 }
 
+/** The part of a step's context that a backup needs. */
+export type BackupContext = Pick<StepContext, 'volume' | 'operation' | 'signal' | 'runJob'>;
+
 /** The variables of the backup file that tune restic, and hold no credentials. */
 const tuningVariable = /^(RESTIC_(COMPRESSION|PACK_SIZE|READ_CONCURRENCY|FEATURES)|GO(GC|MAXPROCS|MEMLIMIT)|TMPDIR)$/;
+const trashTokenMs = 48 * 3_600_000;
 const consistencies = ['Instant', 'Hooks', 'Stopped', 'Live'];
 
 /**
@@ -58,7 +63,7 @@ const oneCopyAtATime = new FairMutex();
  * storage's credentials. With write access to the storage, an attacker could swap repositories, and so trick a server
  * into encrypting a key for the attacker, or into using the attacker's key.
  */
-async function checkStorage(options: AgentBackupOptions, { signal }: StepContext): Promise<void> {
+async function checkStorage(options: AgentBackupOptions, { signal }: BackupContext): Promise<void> {
   if (bypassesGateway(options)) return;
   if (backendOf(options.repository) === undefined)
     throw new StepFailed(
@@ -73,13 +78,14 @@ async function checkStorage(options: AgentBackupOptions, { signal }: StepContext
  */
 function inputFor(
   { gateway, trustAgents }: AgentBackupOptions,
-  { operation }: StepContext,
+  { operation }: BackupContext,
   key: NodeKey,
 ): RepositoryInput {
   const { repository, folder, keyId } = key;
   if (bypassesGateway({ repository, trustAgents })) return { repository };
   const { id, step, target } = operation;
-  const grant = { node: target.node, volume: target.volume, operation: id, step, folder, keyId };
+  const expiry = isTrashId(id) && { expiresAt: Date.now() + trashTokenMs };
+  const grant = { node: target.node, volume: target.volume, operation: id, step, folder, keyId, ...expiry };
   return {
     isBehindGateway: true,
     repository: {
@@ -95,13 +101,18 @@ function inputFor(
  * Opens the volume's own repository. Returns a function that runs the backup job on the node, and then adds an entry
  * for the new backup to the main repository.
  */
-export async function prepareAgentBackup(options: AgentBackupOptions, context: StepContext, facts: BackupFacts) {
+export async function prepareAgentBackup(
+  options: AgentBackupOptions,
+  context: BackupContext,
+  facts: BackupFacts,
+  folder = context.operation.target.volume,
+) {
   await checkStorage(options, context);
   const { repository: main, dataDir } = options;
   const { operation, signal } = context;
   const restic = { signal, dataDir, lockTimeoutMs: staleLockMs, requester: requesterOf(context) };
   const earlier = await listBackups(main, { cluster: facts.cluster }, { ...restic, takesLock: true });
-  const key = await nodeKeyFor(main, folderOf(main, operation.target.volume), { ...restic, creates: true });
+  const key = await nodeKeyFor(main, folderOf(main, folder), { ...restic, creates: true });
   return async (input: Omit<BackupInput, keyof RepositoryInput>): Promise<BackupResult> => {
     const beganAt = new Date();
     const job: BackupInput = { ...input, ...inputFor(options, context, key) };

@@ -54,7 +54,7 @@ async function settleSize({ client, volume, operation, runJob }: StepContext): P
 }
 
 /** The claim's request stays as it is, because a manifest with a smaller request could no longer be applied. */
-async function showCapacityOnClaim({ client, volume: { spec } }: StepContext): Promise<void> {
+export async function showCapacityOnClaim({ client, volume: { spec } }: StepContext): Promise<void> {
   const { namespace = '', name = '', uid } = spec.claimRef ?? {};
   const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name }));
   if (claim === undefined || claim.metadata.uid !== uid) return;

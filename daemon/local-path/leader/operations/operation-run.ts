@@ -11,10 +11,11 @@ import { errorMessage } from '../../../lib/errors.ts';
 import { caseOf, committed, operationOf, participles, type VolumeOperation } from '../../rules/operation.ts';
 import { changeVolume, failed, finished, maxMessageLength, withOperation } from '../../rules/operation-writes.ts';
 import { whySourceIsNotPrimary } from '../../rules/replication/operations.ts';
-import { nextStepOf, ruleOf } from '../../rules/step-table.ts';
+import { nextStepOf, type OperationStep, ruleOf } from '../../rules/step-table.ts';
+import { isTrashId } from '../../rules/trash.ts';
 import { makeRequestAnnotation } from '../../rules/volume.ts';
 import { type Kubelets, runJob, StepFailed } from './node-jobs.ts';
-import type { StepContext, StepResult } from './step-context.ts';
+import type { StepAction, StepContext, StepResult } from './step-context.ts';
 import { commonSteps, type DataSteps } from './steps.ts';
 import { switchSteps } from './switch-steps.ts';
 
@@ -22,6 +23,8 @@ export interface RunOptions {
   readonly client: ApiClient;
   readonly kubelets: Kubelets;
   readonly dataSteps: DataSteps;
+  /** The steps in which a restore from the trash differs from that of a backup. */
+  readonly trashSteps?: Readonly<Partial<Record<OperationStep, StepAction>>>;
   readonly events: Pick<EventRecorder, 'event'>;
   readonly clock: Clock;
   /** Returns the `nextChange` of a step. */
@@ -65,13 +68,15 @@ class StepRun {
   }
 
   async run(): Promise<void> {
-    const { dataSteps, clock } = this.#options;
+    const { dataSteps, trashSteps, clock } = this.#options;
     const { type, step, isSwitch } = this.#operation;
     if (isReleased(this.#volume) && ruleOf(this.#operation).needsClaim) return this.#fail('its claim was deleted');
     const failover = whySourceIsNotPrimary(this.#volume, this.#operation);
     if (failover !== undefined) return this.#fail(failover);
 
-    const action = (isSwitch ? switchSteps[step] : undefined) ?? dataSteps[`${type}/${step}`] ?? commonSteps[step];
+    const isFromTrash = type === 'Restore' && isTrashId(this.#operation.backup);
+    const ownSteps = isSwitch ? switchSteps : isFromTrash ? trashSteps : undefined;
+    const action = ownSteps?.[step] ?? dataSteps[`${type}/${step}`] ?? commonSteps[step];
     for (let failures = 0; ; failures++) {
       let result: StepResult;
       try {

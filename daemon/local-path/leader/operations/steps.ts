@@ -25,11 +25,11 @@ export async function pointClaimAtTarget({ client, volume, operation: { target }
 }
 
 export async function cleanUp(context: StepContext): Promise<undefined> {
-  const { id, type, source, target } = context.operation;
+  const { type, source, target } = context.operation;
   await waitForCommits(context);
   // This job fails unless the target has the new files, so the source is not deleted if the target has lost them.
   await context.runJob(target.node, 'finish');
-  await changeVolume(context.client, target.volume, (volume) => withReplacedCopiesDeleted(volume, id));
+  await changeVolume(context.client, target.volume, (volume) => withReplacedCopiesDeleted(volume, context.operation));
   await evictStragglers(context);
   await pointClaimAtTarget(context);
   // The source of a replicated volume is one of the replaced copies.

@@ -5,6 +5,7 @@ import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery
 import type { ApiClient } from '../../../client/api-client.ts';
 import { backupNamedBy, runsVolumeJobs, type VolumeOperation } from '../../rules/operation.ts';
 import { newOperationId } from '../../rules/operation-writes.ts';
+import { isTrashId } from '../../rules/trash.ts';
 import { firstGeneration, type LocalPath, localPathOf } from '../../rules/volume.ts';
 
 /** The claim of the same namespace that a claim's data source names. */
@@ -54,7 +55,7 @@ export async function firstFillOf(
     const source = await originalOf(client, claim.metadata.namespace ?? '', cloned ?? '');
     return typeof source === 'string' ? { problem: source } : { operation: { ...first, type: 'Clone', source } };
   }
-  if (!/^[0-9a-f]{8,64}$/.test(backup))
+  if (!/^[0-9a-f]{8,64}$/.test(backup) && !isTrashId(backup))
     return { problem: 'the name of a VolumeBackup is the ID that balsactl volume backups shows' };
   // The leader checks later that the backup belongs to this namespace.
   return { operation: { ...first, type: 'Restore', source: target, backup } };

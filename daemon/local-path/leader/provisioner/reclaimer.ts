@@ -5,8 +5,8 @@
 // 2. The controller sets the volume's annotation `balsa.io/delete-directory: <volume uid>/<claim
 //    uid>`, and names the volume in the Node's annotation `balsa.io/volumes-to-delete`. The
 //    finalizer `balsa.io/local-path-directory` keeps the object meanwhile.
-// 3. The node reads the volume, checks that request and the reclaim policy, removes the directory,
-//    and sets `status.reason: DirectoryRemoved` (node/disk/reclaim.ts). It deletes the identity
+// 3. The node reads the volume, checks that request and the reclaim policy, moves the directory
+//    to the trash, and sets `status.reason: DirectoryRemoved` (node/disk/reclaim.ts). It deletes the identity
 //    file last, because that file tells a removed directory from an absent disk.
 // 4. The controller deletes the object when the directory and all copies are gone, or when the
 //    nodes that still have them are gone (`#areNodesGone`).

@@ -1,6 +1,13 @@
 // The orders that delete the copies of a released volume. Each function returns undefined if it changes nothing.
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
-import { type FormerCopy, replicationOf, withReplication } from '../../rules/replication/record.ts';
+import {
+  type Copy,
+  type CopyLocation,
+  type FormerCopy,
+  replicationOf,
+  withReplication,
+} from '../../rules/replication/record.ts';
+import type { TrashedCopy } from '../../rules/trash.ts';
 
 export function withAllCopiesToDelete(volume: PersistentVolume): PersistentVolume | undefined {
   const record = replicationOf(volume);
@@ -8,9 +15,20 @@ export function withAllCopiesToDelete(volume: PersistentVolume): PersistentVolum
   const { copies, formerCopies = [], primary } = record;
   if (copies.length === 0 && formerCopies.every(({ fate }) => fate === 'Delete')) return undefined;
 
-  const ordered = [...formerCopies, ...copies].map(
-    ({ id, node, path }): FormerCopy => ({ id, node, path, fate: 'Delete' }),
-  );
+  // Both copies go into the trash, so that the files still outlive a machine.
+  const roleOf = ({ node, state }: Copy): TrashedCopy =>
+    node === primary ? 'Primary' : state === 'Current' ? 'Standby' : 'Doubtful';
+  const order = ({ id, node, path }: CopyLocation, trashAs: TrashedCopy): FormerCopy => ({
+    id,
+    node,
+    path,
+    fate: 'Delete',
+    trashAs,
+  });
+  const ordered = [
+    ...formerCopies.map((copy) => (copy.fate === 'Delete' ? copy : order(copy, copy.trashAs ?? 'Doubtful'))),
+    ...copies.map((copy) => order(copy, roleOf(copy))),
+  ];
   return withReplication(volume, { copies: [], primary, formerCopies: ordered });
 }
 

@@ -1,13 +1,13 @@
 import type { RepositoryInput } from '../../../restic/job-messages.ts';
-import type { Job } from '../jobs/job.ts';
+import type { JobContext } from '../jobs/job.ts';
 
 /**
  * Wraps a job whose repository may be behind the servers' backup gateway. If it is, the wrapper opens a local relay for
  * the duration of the job, which forwards restic's connections to a server that is ready.
  */
 export const withGatewayRelay =
-  (job: Job): Job =>
-  async (context) => {
+  <Context extends Pick<JobContext, 'input' | 'openApiRelay'>>(job: (context: Context) => Promise<unknown>) =>
+  async (context: Context): Promise<unknown> => {
     const input = context.input as RepositoryInput;
     if (!input.isBehindGateway || context.openApiRelay === undefined) return job(context);
     const relay = await context.openApiRelay();

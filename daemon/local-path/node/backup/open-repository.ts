@@ -11,7 +11,7 @@ import type { JobContext } from '../jobs/job.ts';
  * Runs one restic at a time: each takes 37 MiB to derive its key, and two can make a small host evict pods.
  */
 export async function openRepository(
-  { kubelet, signal, input }: JobContext,
+  { kubelet, signal, input }: Pick<JobContext, 'kubelet' | 'signal' | 'input'>,
   options: ResticOptions,
 ): Promise<Backup[]> {
   const { repository, facts } = input as BackupInput;

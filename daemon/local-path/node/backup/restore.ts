@@ -1,4 +1,5 @@
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import { makeRoom } from '../../../host/trash-space.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { mebibytes } from '../../../lib/mebibytes.ts';
 import { repeat } from '../../../lib/periodic.ts';
@@ -46,6 +47,7 @@ export async function restore(context: JobContext): Promise<string[]> {
     const { bavail, bsize } = await isolatedFiles(operation.target.path, { signal }).statfs(incoming);
     return bavail * bsize;
   };
+  if (usesReserve) await makeRoom(incoming, neededBytes);
   const roomBytes = await freeBytes();
   const hasOwnSpace = enforcesSize(context.volume);
   const usableBytes = hasOwnSpace || usesReserve ? roomBytes : Math.max(0, await reserve.spareBytes());

@@ -5,6 +5,7 @@ import { countersOf, DiskActivity } from '../../../host/disk-activity.ts';
 import { fileSystemUsage } from '../../../host/file-system-usage.ts';
 import type { FileSystems } from '../../../host/file-systems.ts';
 import { type FreeSpace, freeSpaceAt, keptBytesOn } from '../../../host/free-space.ts';
+import { trashSpace } from '../../../host/trash-space.ts';
 import { within } from '../../../lib/bounded-wait.ts';
 import { addHealthCheck } from '../../../lib/components/health-checks.ts';
 import { DiskHealth, diskAdvice, writeTimestamp } from '../../../lib/disk-health.ts';
@@ -105,11 +106,12 @@ export class FreeSpaceReport {
         this.#options.thresholds,
       );
       const availableBytes = Math.min(...readings.map((reading) => reading.availableBytes));
-      const freeBytes = Math.max(0, Math.floor(availableBytes - keptBytes));
+      const directoriesOfDisk = [...(disks.get(disk)?.directories ?? []), path];
+      const freeBytes = Math.max(0, Math.floor(availableBytes + trashSpace().bytesIn(directoriesOfDisk) - keptBytes));
       const isOtherDisk = diskAt(node) !== undefined && disk !== diskAt(node);
       const fault = disks.get(disk)?.fault ?? (isOtherDisk ? this.#faultOf(path, directories.get(path)!) : undefined);
       disks.set(disk, {
-        directories: [...(disks.get(disk)?.directories ?? []), path],
+        directories: directoriesOfDisk,
         freeBytes,
         ...(fault && { fault }),
       });
@@ -124,7 +126,8 @@ export class FreeSpaceReport {
     const { capacityBytes, availableBytes } = directory.readings[0]!;
     const { fault, hasDirectory } = directory.health;
     // A class's path that is meant for other nodes may fall on a read-only root, which has no free space.
-    return fault ?? (hasDirectory && capacityBytes > 0 && availableBytes < fullBelowBytes ? isFull : undefined);
+    const freeBytes = availableBytes + trashSpace().bytesIn([path]);
+    return fault ?? (hasDirectory && capacityBytes > 0 && freeBytes < fullBelowBytes ? isFull : undefined);
   }
 
   #refresh(path: string, directory: Directory, read: typeof freeSpaceAt): Promise<unknown> | undefined {

@@ -189,6 +189,10 @@ export const applyImageSize = (image: VolumeImage, bytes: number, signal?: Abort
     await growImage(image, bytes, signal);
   });
 
+/** Unmounts an image that no pod uses any more. */
+export const closeImage = (image: VolumeImage): Promise<void> =>
+  locks.run(basename(image.directory), () => unmountImage(image.mountPoint));
+
 /** Removes an image file, but leaves the link, which the caller removes last. Rejects while anything is mounted in the volume. */
 export const removeImage = (image: VolumeImage, signal?: AbortSignal): Promise<void> =>
   locks.run(basename(image.directory), async () => {

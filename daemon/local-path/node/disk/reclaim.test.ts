@@ -1,4 +1,4 @@
-import fs, { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { nodes, persistentvolumes } from '../../../apimachinery/types/resources.ts';
@@ -6,6 +6,7 @@ import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { pretendMounted } from '../../../kubelet/testing/mount-table.ts';
 import { createLogger } from '../../../lib/logger.ts';
 import { replicationAnnotation } from '../../rules/replication/record.ts';
+import { trashIdOf } from '../../rules/trash.ts';
 import {
   deleteRequestAnnotation,
   generationAnnotation,
@@ -15,6 +16,7 @@ import {
   orphansOf,
   volumesToDeleteAnnotation,
 } from '../../rules/volume.ts';
+import { entryDirectory } from '../trash/entries.ts';
 import { identitiesDirectory, writeIdentity } from './identity.ts';
 import { LocalPathVolumes } from './reclaim.ts';
 
@@ -121,14 +123,11 @@ t.test('a disk error is reported on its volume, spares the others, and is retrie
   const { volumes, ordered, statusOf } = setUp(t);
   const paths = [await ordered('pvc-1'), await ordered('pvc-2')];
   await t.test('while it lasts', async (t) => {
-    const { PATH } = process.env;
-    const rm = `#!/bin/sh\ncase "$*" in *pvc-1*) echo EIO >&2; exit 1;; esac\nexec /bin/rm "$@"`;
-    const programs = t.testdir({ rm });
-    fs.chmodSync(join(programs, 'rm'), 0o755);
-    process.env['PATH'] = `${programs}:${PATH}`;
-    t.teardown(() => void Object.assign(process.env, { PATH }));
+    const inTheWay = entryDirectory(dirname(paths[0]), trashIdOf('pvc-1', 'n', undefined, undefined));
+    mkdirSync(join(inTheWay, 'entry.json.new'), { recursive: true });
+    t.teardown(() => rmSync(inTheWay, { recursive: true }));
     await volumes.reclaim();
-    t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /EIO/ });
+    t.match(await statusOf('pvc-1'), { reason: 'VolumeFailedDelete', message: /EISDIR/ });
     t.strictSame(paths.map(existsSync), [true, false]);
   });
   await volumes.reclaim();
@@ -153,7 +152,9 @@ t.test('a deletion waits for the disk, and spares what is at the path meanwhile'
   renameSync(`${disk}.away`, disk);
   await volumes.reclaim();
   for (const name of ['pvc-1', 'pvc-2']) t.match(await statusOf(name), { reason: 'DirectoryRemoved' });
-  t.same(readdirSync(disk, { recursive: true }), ['.balsa-identities']);
+  t.strictSame(readdirSync(disk), ['.balsa-identities', '.balsa-trash']);
+  t.strictSame(readdirSync(join(disk, '.balsa-identities')), []);
+  t.equal(readdirSync(join(disk, '.balsa-trash')).length, 2);
 });
 
 t.test('a deletion without a directory ends if it was never made, or is given up', async (t) => {

@@ -25,6 +25,7 @@ import {
   volumesToDeleteAnnotation,
 } from '../../rules/volume.ts';
 import { isAbsent } from '../is-absent.ts';
+import { putInTrash } from '../trash/put.ts';
 import { removeDirectory } from './backing.ts';
 import { exists, isRecorded, migrateRecords, removeRecord, volumeDirectories } from './directories.ts';
 import { whyNotMounted } from './disks.ts';
@@ -55,7 +56,7 @@ export interface LocalPathOptions {
   readonly userOf: (directory: string) => string | undefined;
 }
 
-/** The node's part in local-path volumes: removes the directories that it is asked to, and reports those without a volume. */
+/** The node's part in local-path volumes: moves the directories of deleted ones to the trash, and reports those without a volume. */
 export class LocalPathVolumes {
   readonly #options: LocalPathOptions;
   readonly #watched: ObjectReader;
@@ -129,8 +130,8 @@ export class LocalPathVolumes {
     if (this.#options.isSimulated) return removed;
     const files = isolatedFiles(path, { signal });
     if (replicationOf(volume) !== undefined || (await leadsToReplica(path, signal))) {
-      const { deleteCopiesBeside } = await import('../replication/stop-copies.ts');
-      await deleteCopiesBeside(path, logger, signal);
+      const { trashCopiesBeside } = await import('../replication/stop-copies.ts');
+      await trashCopiesBeside(this.#options, volume, local);
     }
     await refuseMountsBelow(path, files);
     // This call fails on a hung share, before a process is started that would hang too.
@@ -146,6 +147,7 @@ export class LocalPathVolumes {
     // A full disk must not keep a volume from being deleted.
     if (problem === undefined && !isOnThisDisk)
       await writeIdentity(local, firstGeneration).catch((err: unknown) => logger.debug({ err, path }, 'no identity'));
+    await putInTrash(this.#options, { volume, place: local }, path);
     await removeDirectory(path, signal);
     logger.info({ volume: local.volume, path }, 'removed the directory of a deleted volume');
     return removed;

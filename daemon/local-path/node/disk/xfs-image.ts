@@ -5,6 +5,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { fileSystemUsage } from '../../../host/file-system-usage.ts';
 import { isMountPoint, unmountBelow } from '../../../host/mount-table.ts';
+import { makeRoom } from '../../../host/trash-space.ts';
 import { argv } from '../../../lib/argv.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { pollUntil } from '../../../lib/retry.ts';
@@ -29,6 +30,7 @@ export async function reserve(file: string, bytes: number, signal?: AbortSignal)
   const { size, blocks } = await files.stat(file);
   const neededBytes = bytes - blocks * 512;
   if (size >= bytes && neededBytes <= 0) return;
+  await makeRoom(dirname(file), neededBytes);
   const { availableBytes } = await fileSystemUsage(file, files);
   // The message omits the free bytes, so that it stays the same from one attempt to the next.
   if (neededBytes > availableBytes)

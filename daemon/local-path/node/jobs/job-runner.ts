@@ -11,7 +11,8 @@ import { operationOf, type VolumeOperation } from '../../rules/operation.ts';
 import { isReplicated } from '../../rules/replication/record.ts';
 import { type JobName, type OperationType, roleOf, ruleOf } from '../../rules/step-table.ts';
 import { isUnmade } from '../../rules/volume.ts';
-import type { Job, JobHost } from './job.ts';
+import { trashJobs } from '../trash/jobs.ts';
+import type { Job, JobContext, JobHost } from './job.ts';
 
 /** How long a request waits for its job to end. */
 const answerAfterMs = 500;
@@ -55,7 +56,7 @@ export class JobRunner {
 
   /** Starts the job unless it runs, and returns its state. Rejects if the volume's operation does not call for the job. */
   async poll(request: JobRequest): Promise<JobReply> {
-    const role = roleOf(request.job);
+    const role = Object.hasOwn(trashJobs, request.job) ? `${request.job} ${request.operation}` : roleOf(request.job);
     if (role === undefined) return { state: 'Failed', error: `its balsad has no job "${request.job}": upgrade it` };
     const slot = `${request.volume}/${role}`;
     const running = await this.#starts.run(slot, () => this.#start(slot, request));
@@ -87,16 +88,30 @@ export class JobRunner {
     if (this.#running.get(slot) === running) this.#running.delete(slot);
   }
 
-  async #start(slot: string, request: JobRequest, accept?: () => Duplex): Promise<RunningJob> {
-    const id = `${request.operation}/${request.job}`;
-    const previous = this.#running.get(slot);
-    if (previous?.id === id && accept === undefined) return previous;
+  /** Rejects unless the job is one of the trash, or the volume's freshly read operation calls for it on this node. */
+  async #jobFor(request: JobRequest): Promise<(context: Omit<JobContext, 'volume' | 'operation'>) => Promise<unknown>> {
+    const ofTrash = own(trashJobs, request.job);
+    if (ofTrash !== undefined) return (context) => ofTrash({ ...context, id: request.operation });
+
     const { kubelet, nodeName } = this.#host;
     const volume = await kubelet.client.get(persistentvolumes, { name: request.volume });
     const operation = operationOf(volume);
     const role = operation && own(ruleOf(operation).jobs, request.job);
     if (operation?.id !== request.operation || role === undefined || operation[role].node !== nodeName)
       throw new Error(`the volume ${request.volume} has no operation that needs the job "${request.job}" on this node`);
+    return async (context) => {
+      // A directory is made for the volume's first pod. If a backup or a move comes first, it gets the same.
+      if (readsUnmadeVolume(volume, operation, nodeName))
+        await kubelet.localPaths.prepare(volume, context.signal, startedUserOf(volume, this.#host));
+      return this.#table[request.job as JobName]({ ...context, volume, operation });
+    };
+  }
+
+  async #start(slot: string, request: JobRequest, accept?: () => Duplex): Promise<RunningJob> {
+    const id = `${request.operation}/${request.job}`;
+    const previous = this.#running.get(slot);
+    if (previous?.id === id && accept === undefined) return previous;
+    const run = await this.#jobFor(request);
     if (this.#isStopped) throw new Error('the kubelet is stopping');
     if (previous !== undefined) this.#remove(slot, previous);
     const running: RunningJob = {
@@ -113,13 +128,8 @@ export class JobRunner {
       try {
         await previous?.ended;
         signal.throwIfAborted();
-        // A directory is made for the volume's first pod. If a backup or a move comes first, it gets the same.
-        if (readsUnmadeVolume(volume, operation, nodeName))
-          await kubelet.localPaths.prepare(volume, signal, startedUserOf(volume, this.#host));
-        const result = await this.#table[request.job as JobName]({
+        const result = await run({
           ...this.#host,
-          volume,
-          operation,
           input: request.input,
           stream,
           signal,
@@ -130,7 +140,7 @@ export class JobRunner {
         running.reply = { state: 'Done', result };
       } catch (err) {
         if (!signal.aborted)
-          kubelet.logger.warn({ err, volume: request.volume, job: request.job }, 'a volume job failed');
+          this.#host.kubelet.logger.warn({ err, volume: request.volume, job: request.job }, 'a volume job failed');
         running.reply = { state: 'Failed', error: errorMessage(err) };
       }
       stream?.unpipe().resume().end();

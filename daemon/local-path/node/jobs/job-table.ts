@@ -6,6 +6,7 @@ import { restore } from '../backup/restore.ts';
 import { surveySource, surveyTarget } from '../copy/checks.ts';
 import { receive, send } from '../copy/copy-jobs.ts';
 import { copyLocally } from '../copy/local-pass.ts';
+import { restoreFromTrash } from '../trash/restore.ts';
 import type { Job } from './job.ts';
 import { onPrimary } from './on-primary.ts';
 import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
@@ -22,6 +23,7 @@ export const jobs: Readonly<Record<JobName, Job>> = {
   'copy-locally': onPrimary('source', copyLocally),
   'back-up': onPrimary('source', withGatewayRelay(backUp)),
   restore: withGatewayRelay(restore),
+  'restore-from-trash': restoreFromTrash,
   'fill-with-nothing': fillWithNothing,
   fence: fenceSource,
   install,

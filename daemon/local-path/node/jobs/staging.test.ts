@@ -25,6 +25,9 @@ import { removeFence } from '../disk/fence.ts';
 import { LocalPathGuard } from '../disk/guard.ts';
 import { identityFile } from '../disk/identity.ts';
 import { leftoverDirectories } from '../disk/leftovers.ts';
+import { allEntries, filesIn } from '../trash/entries.ts';
+import { putInTrash } from '../trash/put.ts';
+import { restoreFromTrash } from '../trash/restore.ts';
 import { adoptCopy, confirmLoss, discardCopy, identifyVolume } from './second-copies.ts';
 import { checkSource, fenceSource, removeSource } from './source.ts';
 import { closeStaging, fillWithNothing, finish, install, openStaging, stagingOf, undo } from './staging.ts';
@@ -362,5 +365,44 @@ t.test('a restore whose new files have vanished does not take the old ones for t
     await end();
     t.strictSame([a.text(), a.leftovers()], ['old', []]);
     await a.admit();
+  }
+});
+
+/** The texts of the entries in the trash of node `a`, by their cause. */
+async function trashOf({ options }): Promise<Record<string, string>> {
+  const { found } = await allEntries(options.dataDir, new AbortController().signal);
+  const textOf = (entry) => readFileSync(join(filesIn(entry.directory, entry), 'table'), 'utf8');
+  return Object.fromEntries(found.map((entry) => [entry.cause, textOf(entry)]));
+}
+
+t.test('the files that a restore replaces reach the trash, wherever the clean-up is cut', async (t) => {
+  for (let cuts = 0, isCut = true; isCut; cuts += 3) {
+    const { a, commit } = await staged(t, 'Restore');
+    await a.run(install);
+    await commit();
+    isCut = await wasCut(a.run(finish, cutAt(cuts)));
+    await a.run(finish);
+    t.strictSame([a.text(), await trashOf(a), a.leftovers()], ['new', { Replaced: 'old' }, []]);
+  }
+});
+
+t.test('a restore from the trash that is cut anywhere and undone puts the entry back', async (t) => {
+  for (let cuts = 0, isCut = true; isCut; cuts += 3) {
+    const { a, before, amend, goTo } = await staged(t, 'Restore');
+    await a.run(undo);
+    const deleted = { ...a.local, volume: 'pvc-0', path: a.local.path.replace(name, 'pvc-0') };
+    mkdirSync(deleted.path);
+    writeFileSync(join(deleted.path, 'table'), 'deleted');
+    await putInTrash(a.options, { volume: before, place: deleted }, deleted.path);
+    const [{ id }] = (await allEntries(a.options.dataDir, new AbortController().signal)).found;
+    await amend({ backup: id });
+
+    const signal = cutAt(cuts);
+    isCut = await wasCut(a.run(restoreFromTrash, signal).then(() => a.run(install, signal)));
+    if (!isCut) t.equal(a.text(), 'deleted');
+    await goTo('Undo');
+    await wasCut(a.run(undo, cutAt(cuts / 2)));
+    await a.run(undo);
+    t.strictSame([a.text(), await trashOf(a), a.leftovers()], ['old', { Deleted: 'deleted' }, []]);
   }
 });

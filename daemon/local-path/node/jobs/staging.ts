@@ -19,8 +19,10 @@ import {
   whyMissing,
   writeIdentity,
 } from '../disk/identity.ts';
-import { leadsToReplica } from '../disk/image.ts';
+import { closeImage, imageOf, leadsToReplica } from '../disk/image.ts';
 import { stagingDirectoriesIn } from '../disk/leftovers.ts';
+import { entryDirectory, filesIn, noteTrashChange, readEntry } from '../trash/entries.ts';
+import { putInTrash } from '../trash/put.ts';
 import type { JobContext } from './job.ts';
 
 const syncTimeoutMs = 3_600_000;
@@ -37,6 +39,8 @@ export function stagingOf(operation: VolumeOperation) {
     /** The old files of a conversion or a restore in place, until the commit. */
     replaced: join(directory, 'replaced'),
     replacedIdentity: join(directory, 'replaced-identity'),
+    /** The entry of the trash whose files a restore has taken, until the commit. */
+    taken: join(directory, 'taken'),
   };
 }
 
@@ -57,16 +61,17 @@ async function removeEarlierCopies(context: JobContext): Promise<void> {
   for (const directory of await stagingDirectoriesIn(dirname(target.path))) {
     const id = basename(directory).slice(`${target.volume}.`.length);
     const earlier = { ...context, operation: { ...context.operation, id } };
-    const { directory: own, replaced } = stagingOf(earlier.operation);
-    if (own === directory && !(await exists(context, replaced))) await removeStaging(earlier);
+    const { directory: own, replaced, taken } = stagingOf(earlier.operation);
+    const hasOnlyCopy = (await exists(context, replaced)) || (await exists(context, taken));
+    if (own === directory && !hasOnlyCopy) await removeStaging(earlier);
   }
 }
 
-/** Returns the directory for the new files, with what an interrupted attempt has left in it. Rejects if they could not be installed. */
-export async function openStaging(context: JobContext, neededBytes = 0): Promise<string> {
-  const { operation, volume, dataDir, signal } = context;
+/** Makes the operation's directory. Rejects if new files could not be installed. */
+export async function prepareStaging(context: JobContext): Promise<void> {
+  const { operation, dataDir, signal } = context;
   const { path } = operation.target;
-  const { directory, incoming, filled } = stagingOf(operation);
+  const { directory, filled } = stagingOf(operation);
   const unmounted = await whyNotMounted(dataDir, operation.target);
   if (unmounted !== undefined) throw new Error(`${path} ${unmounted}`);
   if (!replacesFiles(operation) && (await exists(context, path)) && !(await leadsToReplica(path, signal)))
@@ -84,6 +89,13 @@ export async function openStaging(context: JobContext, neededBytes = 0): Promise
   await filesOf(context).mkdir(dirname(path), { recursive: true });
   await filesOf(context).mkdir(directory, { recursive: true, mode: 0o700 });
   await removeDirectory(filled, signal);
+}
+
+/** Returns the directory for the new files, with what an interrupted attempt has left in it. Rejects if they could not be installed. */
+export async function openStaging(context: JobContext, neededBytes = 0): Promise<string> {
+  const { operation, volume, signal } = context;
+  const { incoming } = stagingOf(operation);
+  await prepareStaging(context);
   await makeDirectory(incoming, volumeAfter(volume, operation), signal, neededBytes);
   return filesOf(context).realpath(incoming);
 }
@@ -153,15 +165,18 @@ export async function fillWithNothing(context: JobContext): Promise<void> {
   await closeStaging(context);
 }
 
-/** After the commit: lets waiting pods in, and removes the files that were replaced. */
+/** After the commit: lets waiting pods in, and removes the files that were replaced. Those of a restore go into the trash. */
 export async function finish(context: JobContext): Promise<void> {
-  const { operation, volume, workers, nodeName, signal } = context;
-  const { target, generation } = operation;
+  const { kubelet, operation, volume, workers, nodeName, dataDir, signal } = context;
+  const { id, type, target, generation } = operation;
   if (localPathOf(volume)?.node !== nodeName || generationOf(volume) < generation)
     throw new Error('the operation has not been committed');
   const problem = whyMissing(await inspectVolume(target, signal), generation);
   if (problem !== undefined) throw new Error(`the old files are kept, because ${target.path} ${problem}`);
   workers.wakeAll();
+  const host = { client: kubelet.client, logger: kubelet.logger, nodeName, dataDir, signal };
+  if (type === 'Restore')
+    await putInTrash(host, { volume, place: target, replacedBy: id }, stagingOf(operation).replaced);
   await removeStaging(context);
 }
 
@@ -173,6 +188,24 @@ async function keepsInstalledFiles({ operation, dataDir, signal }: JobContext): 
   const { id, group, target, generation, keepsInstalled } = operation;
   if (!keepsInstalled || (await generationOnDisk(target.path, signal)) < generation) return false;
   return group === undefined || !isInPlace(operation) || (await fenceOf(dataDir, target.volume)) !== id;
+}
+
+/** Gives an entry of the trash its files again, and puts it back. */
+async function returnToTrash(context: JobContext): Promise<void> {
+  const { operation, signal } = context;
+  const { incoming, filled, taken } = stagingOf(operation);
+  const entry = await readEntry(taken, signal);
+  if (entry === undefined) return;
+
+  // With the marker, a repeated undo would take the missing `incoming` for an installation.
+  await removeDirectory(filled, signal);
+  if (await exists(context, incoming)) {
+    const image = await imageOf(incoming, signal);
+    if (image !== undefined) await closeImage(image);
+    await renameDirectory(incoming, filesIn(taken, entry), signal);
+  }
+  await filesOf(context).renameDurably(taken, entryDirectory(dirname(operation.target.path), entry.id));
+  noteTrashChange();
 }
 
 /** Before the commit: takes the new files away, and puts the old ones back. */
@@ -192,5 +225,6 @@ export async function undo(context: JobContext): Promise<void> {
     if (!isInPlace(operation) && !(await exists(context, target.path))) await removeRecord(dataDir, target.volume);
   });
   if (await exists(context, replaced)) throw new Error(`the volume's old files are in ${replaced}`);
+  await returnToTrash(context);
   await removeStaging(context);
 }

@@ -2,6 +2,7 @@
 
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { blockingOperationOf, operationOf } from '../../rules/operation.ts';
+import type { FormerCopy } from '../../rules/replication/record.ts';
 import { firstGeneration, generationOf, type LocalPath, localPathOf } from '../../rules/volume.ts';
 import { isRecorded, recordDirectory, removeRecord } from '../disk/directories.ts';
 import { recordDisk, whyNotMounted } from '../disk/disks.ts';
@@ -12,6 +13,7 @@ import { type CopyFiles, copiesBeside } from './copy-files.ts';
 import { peerImageBytes } from './copy-growth.ts';
 import { LocalCopy } from './local-copy.ts';
 import type { Findings, NodeContext } from './node-context.ts';
+import { trashCopy } from './trash-copy.ts';
 
 const placeOf = ({ nodeName }: NodeContext, volume: PersistentVolume, { path }: CopyFiles): LocalPath => ({
   volume: volume.metadata.name ?? '',
@@ -95,13 +97,19 @@ export async function recordCopy(context: NodeContext, { volume, copy }: Finding
 }
 
 /** The caller has just read the copy's fate `Delete`, and has removed its device. */
-export async function deleteCopy(context: NodeContext, volume: PersistentVolume, files: CopyFiles): Promise<void> {
+export async function deleteCopy(
+  context: NodeContext,
+  volume: PersistentVolume,
+  { id, trashAs: role, replacedBy }: FormerCopy,
+  files: CopyFiles,
+): Promise<void> {
   const { guard, dataDir, nodeName, logger } = context;
   const place = placeOf(context, volume, files);
   if ((await whyNotMounted(dataDir, place)) !== undefined)
     throw new Error(`${files.directory} cannot be deleted while its disk is not mounted`);
 
   await guard.exclusive(place.volume, async () => {
+    if (role !== undefined) await trashCopy(context, { volume, place, replacedBy, copy: { id, role } }, files);
     await files.remove();
     // The volume's own node needs the identity to tell a deleted volume from an absent disk.
     const isVolumeHere = localPathOf(volume)?.node === nodeName || operationOf(volume)?.target.node === nodeName;

@@ -153,7 +153,7 @@ export class CopyRunner {
     const withoutCopy = withoutDeletedCopy(record, nodeName, former.id);
     let waitMs = never;
     if (this.#isDown && withoutCopy !== undefined) {
-      waitMs = await this.#attempt('delete', () => deleteCopy(this.#context, volume, this.copy.files));
+      waitMs = await this.#attempt('delete', () => deleteCopy(this.#context, volume, former, this.copy.files));
       if (waitMs === 0 && this.#failure === undefined)
         await writeRecord(client, volume, withoutCopy, former, undefined);
       if (waitMs === 0) return 0;

@@ -1,13 +1,17 @@
 // Takes DRBD's devices down outside of a volume's loop: for `--stop-all`, `--clean`, a shutdown, and a volume's deletion.
 
+import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { every } from '../../../lib/periodic.ts';
 import { signalProcess, waitForExit } from '../../../lib/processes.ts';
 import { type Replication, sumOfDecisions } from '../../rules/replication/record.ts';
+import type { LocalPath } from '../../rules/volume.ts';
 import { recordedDirectories } from '../disk/directories.ts';
 import { isModuleLoaded } from '../drbd/status.ts';
+import type { TrashHost } from '../trash/put.ts';
 import { copiesBeside } from './copy-files.ts';
 import { LocalCopy } from './local-copy.ts';
+import { trashCopy } from './trash-copy.ts';
 
 const exitTimeoutMs = 10_000;
 const suspensionCheckMs = 1000;
@@ -86,10 +90,15 @@ export function stopCopiesAtShutdown(
   return stopCopiesAfter(dataDir, logger, (copies) => Promise.all(copies.map(endProcesses)), records);
 }
 
-/** Deletes all copies that this node has of a volume. The caller has read the volume's own order to delete it. */
-export async function deleteCopiesBeside(path: string, logger: Logger, signal?: AbortSignal): Promise<void> {
-  for (const files of await copiesBeside(path, signal)) {
+/**
+ * Moves the copies that no record names, such as an orphan's, to the trash. The caller has read the volume's own order
+ * to delete it.
+ */
+export async function trashCopiesBeside(host: TrashHost, volume: PersistentVolume, place: LocalPath): Promise<void> {
+  const { logger, signal } = host;
+  for (const files of await copiesBeside(place.path, signal)) {
     await new LocalCopy(files, logger, signal).takeDown();
+    await trashCopy(host, { volume, place, copy: { id: files.id, role: 'Doubtful' } }, files);
     await files.remove();
   }
 }

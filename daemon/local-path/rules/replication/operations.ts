@@ -45,14 +45,21 @@ export function withRecordAfter(volume: PersistentVolume, operation: VolumeOpera
   return withReplication(volume, replicas === 1 ? { ...record, copies: [] } : record);
 }
 
-/** Orders the deletion of the copies that an operation has replaced. Undefined if there are none. */
-export function withReplacedCopiesDeleted(volume: PersistentVolume, operationId: string): PersistentVolume | undefined {
+/**
+ * Orders the deletion of the copies that an operation has replaced. Undefined if there are none. After a restore, the
+ * former primary goes into the trash.
+ */
+export function withReplacedCopiesDeleted(
+  volume: PersistentVolume,
+  { id: operationId, type, source }: Pick<VolumeOperation, 'id' | 'type' | 'source'>,
+): PersistentVolume | undefined {
   const record = replicationOf(volume);
   if (!record?.formerCopies?.some(({ replacedBy }) => replacedBy === operationId)) return undefined;
 
-  const formerCopies = record.formerCopies.map(
-    (copy): FormerCopy => (copy.replacedBy === operationId ? { ...copy, fate: 'Delete' } : copy),
-  );
+  const formerCopies = record.formerCopies.map((copy): FormerCopy => {
+    if (copy.replacedBy !== operationId) return copy;
+    return { ...copy, fate: 'Delete', ...(type === 'Restore' && copy.node === source.node && { trashAs: 'Primary' }) };
+  });
   return withReplication(volume, { ...record, formerCopies });
 }
 

@@ -1,6 +1,7 @@
 // The store's record of a replicated volume: which copies it has, and which of them are current.
 import { basename, isAbsolute } from 'node:path';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import type { TrashedCopy } from '../trash.ts';
 
 /** Parameter of a StorageClass: "1" or "2". */
 export const replicasParameter = 'replicas';
@@ -50,6 +51,8 @@ export interface FormerCopy extends CopyLocation {
   readonly fate: 'Keep' | 'Delete';
   /** The ID of the operation that has replaced the copy, and orders its deletion once the new files are checked. */
   readonly replacedBy?: string | undefined;
+  /** Set with the fate `Delete` if the copy goes into its node's trash. */
+  readonly trashAs?: TrashedCopy | undefined;
 }
 
 export interface Replication {

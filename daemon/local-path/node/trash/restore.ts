@@ -1,0 +1,71 @@
+// Gives a restore the files of an entry. The whole entry moves into the operation's directory, where nothing erases it.
+import { dirname } from 'node:path';
+import { argv } from '../../../lib/argv.ts';
+import { runProgram } from '../../../lib/run-program.ts';
+import { volumeAfter } from '../../rules/operation.ts';
+import { enforcesSize } from '../../rules/size.ts';
+import { requireFreeSpace, whileSpaceLasts } from '../copy/free-space.ts';
+import { backingOf, renameDirectory } from '../disk/backing.ts';
+import { exists } from '../disk/directories.ts';
+import { closeImage, imageOf, mountImageOf } from '../disk/image.ts';
+import { measureLocalPath } from '../disk/measure.ts';
+import type { JobContext } from '../jobs/job.ts';
+import { closeStaging, openStaging, prepareStaging, stagingOf } from '../jobs/staging.ts';
+import { filesIn, findEntry, parentOf, readEntry, takeEntry, whileInTrash } from './entries.ts';
+
+const copyTimeoutMs = 24 * 3_600_000;
+
+const hasLeft = (id: string | undefined): Error =>
+  new Error(`its trash has no entry ${id} any more: see balsactl volume trash`);
+
+/** A rename cannot leave the directory of volumes, nor give plain files an enforced size. */
+async function canRename({ volume, operation, signal }: JobContext, files: string): Promise<boolean> {
+  if (parentOf(dirname(files)) !== dirname(operation.target.path)) return false;
+  return !enforcesSize(volumeAfter(volume, operation)) || (await backingOf(files, signal)) !== 'Directory';
+}
+
+/** Fills the operation's directory with a copy. The entry stays in the trash. */
+function copyFiles(context: JobContext, files: string): Promise<void> {
+  return whileInTrash(dirname(files), context.signal, async (signal) => {
+    const image = await imageOf(files, signal);
+    try {
+      const problem = await mountImageOf(files, signal);
+      if (problem !== undefined) throw new Error(`${files} ${problem}`);
+      const size = await measureLocalPath(files, { signal });
+      await requireFreeSpace({ ...context, signal }, size);
+      const incoming = await openStaging(context, size.usedBytes);
+      await whileSpaceLasts({ ...context, signal }, (signal) =>
+        runProgram('cp', argv`-a --reflink=auto -- ${`${files}/.`} ${incoming}`, {
+          signal,
+          isTethered: true,
+          timeoutMs: copyTimeoutMs,
+        }),
+      );
+    } finally {
+      if (image !== undefined) await closeImage(image);
+    }
+  });
+}
+
+export async function restoreFromTrash(context: JobContext): Promise<void> {
+  const { operation, dataDir, signal } = context;
+  const { directory, incoming, taken } = stagingOf(operation);
+  if (!(await exists(taken, directory))) {
+    const entry = await findEntry(dataDir, operation.backup ?? '', signal);
+    if (entry === undefined) throw hasLeft(operation.backup);
+
+    const files = filesIn(entry.directory, entry);
+    if ((await exists(incoming, directory)) || !(await canRename(context, files))) {
+      await copyFiles(context, files);
+      return closeStaging(context);
+    }
+    await prepareStaging(context);
+    if (!(await takeEntry(entry.directory, taken, signal))) throw hasLeft(operation.backup);
+  }
+
+  const files = filesIn(taken, (await readEntry(taken, signal))!);
+  if (await exists(files, directory)) await renameDirectory(files, incoming, signal);
+  const problem = await mountImageOf(incoming, signal);
+  if (problem !== undefined) throw new Error(`${incoming} ${problem}`);
+  await closeStaging(context);
+}
