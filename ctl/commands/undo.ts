@@ -17,11 +17,13 @@ interface UndoFlags extends OutputFlags {
 export function addUndo(program: Command): void {
   program
     .command('undo <resource> [name]')
-    .description('take back the last change or the deletion of an object')
+    .description(
+      'take back the last change or the deletion of an object, or the uninstall of a Helm release (release/<name>)',
+    )
     .addOption(new NamespaceOption())
     .option('--to <when>', 'restore the state at a revision, a duration ago (8h) or a time (22:30)')
     .option('--dry-run', 'only show what would change')
-    .option('--no-backup', "give a deleted claim an empty volume, instead of its last backup's files")
+    .option('--no-backup', 'give a deleted claim an empty volume, instead of its files from the trash or a backup')
     .option('-y, --yes', 'do not ask')
     .addOption(outputOption())
     .action(async (resource: string, name: string | undefined, flags: UndoFlags) => {

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { isTrashId } from '../../daemon/local-path/rules/trash.ts';
 import { preferences } from '../../daemon/restic/backup-groups.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
@@ -10,6 +11,7 @@ import { type BackupsFlags, printBackups, withBackups } from '../volumes/backups
 import { withVolumes } from '../volumes/follow.ts';
 import { type RestoreFlags, restore } from '../volumes/restore.ts';
 import { type RestoreNodeFlags, restoreNode } from '../volumes/restore-node.ts';
+import { type EraseFlags, eraseFromTrash, printTrash } from '../volumes/trash.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
 export const preferOption = (scope: string): Option =>
@@ -46,7 +48,13 @@ export function addVolumeBackups(program: Command, volume: Command): void {
     .description(
       "replace a claim's files with a backup, restore the backup into a new claim, or restore a lost node's volumes",
     )
-    .option('--backup <id>', "which backup (default: the claim's latest)")
+    .option(
+      '--backup <id>',
+      "which backup (default: the claim's latest, or a deleted claim's newer files in the trash)",
+    )
+    .addOption(
+      new Option('--from-trash <entry>', 'take this entry of balsactl volume trash').conflicts(['backup', 'fromNode']),
+    )
     .option('--into <name>', 'create this claim, and leave the other as it is')
     .addOption(
       new Option(
@@ -70,20 +78,45 @@ export function addVolumeBackups(program: Command, volume: Command): void {
     .option('-y, --yes', 'do not ask')
     .addOption(new NamespaceOption())
     .addOption(outputOption())
-    .action(async (claim: string | undefined, flags: RestoreFlags & Partial<RestoreNodeFlags>) => {
-      const { fromNode, to } = flags;
-      if (claim === undefined && fromNode && to)
-        return withServer(program, (control) =>
-          withClients((clients) => restoreNode(control, clients, { ...flags, fromNode, to })),
-        );
-      if (claim === undefined || fromNode !== undefined || to !== undefined)
-        throw new UsageError('either name a claim, or give --from-node <node> --to <node>');
-      if (flags.prefer !== undefined)
-        throw new UsageError('--prefer needs --from-node: for one claim, give --backup <id>');
-      // An unset variable in a script must not turn into a restore in place, or of another backup.
-      if (flags.into === '' || flags.backup === '') throw new Error('--into and --backup cannot be empty');
-      if (flags.into === undefined)
-        warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', [claim])));
-      return withClients((clients) => restore(clients, claim, flags));
-    });
+    .action(
+      async (claim: string | undefined, flags: RestoreFlags & Partial<RestoreNodeFlags> & { fromTrash?: string }) => {
+        const { fromNode, to } = flags;
+        if (claim === undefined && fromNode && to)
+          return withServer(program, (control) =>
+            withClients((clients) => restoreNode(control, clients, { ...flags, fromNode, to })),
+          );
+        if (claim === undefined || fromNode !== undefined || to !== undefined)
+          throw new UsageError('either name a claim, or give --from-node <node> --to <node>');
+        if (flags.prefer !== undefined)
+          throw new UsageError('--prefer needs --from-node: for one claim, give --backup <id>');
+        // An unset variable in a script must not turn into a restore in place, or of another backup.
+        if (flags.into === '' || flags.backup === '') throw new Error('--into and --backup cannot be empty');
+        if (flags.fromTrash !== undefined && !isTrashId(flags.fromTrash))
+          throw new UsageError('--from-trash takes an entry that balsactl volume trash lists');
+        if (flags.into === undefined)
+          warnOfLosses(await withServer(program, (client) => claimUserLosses(client, flags.namespace ?? '', [claim])));
+        const chosen = flags.fromTrash === undefined ? flags : { ...flags, backup: flags.fromTrash };
+        return withClients((clients) => restore(clients, claim, chosen));
+      },
+    );
+}
+
+/** `balsactl volume trash` and `erase`. */
+export function addVolumeTrash(program: Command, volume: Command): void {
+  volume
+    .command('trash [claim]')
+    .description('list the files of deleted claims, and those that restores have replaced; they are kept for a week')
+    .addOption(new NamespaceOption())
+    .option('-A, --all-namespaces', 'in all namespaces')
+    .addOption(outputOption())
+    .action((claim: string | undefined, flags: BackupsFlags) =>
+      withBackups(program, (client) => printTrash(client, claim ?? '', flags)),
+    );
+  volume
+    .command('erase <entry>')
+    .description('permanently delete an entry of the trash now')
+    .option('-y, --yes', 'do not ask')
+    .addOption(new NamespaceOption())
+    .addOption(outputOption())
+    .action((id: string, flags: EraseFlags) => withBackups(program, (client) => eraseFromTrash(client, id, flags)));
 }

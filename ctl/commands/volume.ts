@@ -13,7 +13,7 @@ import { printVolumes } from '../volumes/list.ts';
 import { type MoveFlags, move } from '../volumes/move.ts';
 import { remove } from '../volumes/remove.ts';
 import { type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
-import { addVolumeBackups } from './volume-backups.ts';
+import { addVolumeBackups, addVolumeTrash } from './volume-backups.ts';
 
 function addCopyCommands(program: Command, volume: Command): void {
   volume
@@ -61,6 +61,7 @@ export function addVolume(program: Command): void {
       return withServer(program, (client) => printVolumes(client, flags, namespace));
     });
   addVolumeBackups(program, volume);
+  addVolumeTrash(program, volume);
   volume
     .command('move <claim...>')
     .description('move the files of claims to another node; their pods stop only for the last changes')
@@ -117,7 +118,9 @@ export function addVolume(program: Command): void {
     });
   volume
     .command('remove <name>')
-    .description('permanently delete the data of an Orphaned or Released volume, or a Superseded or Diverged copy')
+    .description(
+      'move the files of an Orphaned or Released volume to the trash, or delete a Superseded or Diverged copy',
+    )
     .option('--node <name>', 'which node, when several have a directory of that volume')
     .option('-y, --yes', 'do not ask before deleting a copy')
     .option('--timeout <duration>', 'how long to wait for the node', '1m')

@@ -137,7 +137,11 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
   'volume accept': [
     ['Give up the lost files of a volume, so that its pod starts', 'balsactl volume accept pvc-1a2b3c4d'],
   ],
-  'volume remove': [['Delete the files of a volume that no claim uses', 'balsactl volume remove pvc-1a2b3c4d']],
+  'volume trash': [['List the files of deleted claims in all namespaces', 'balsactl volume trash -A']],
+  'volume erase': [['Delete an entry of the trash now', 'balsactl volume erase t1a2b3c4']],
+  'volume remove': [
+    ['Move the files of a volume that no claim uses to the trash', 'balsactl volume remove pvc-1a2b3c4d'],
+  ],
   'snapshot restore': [
     ['Restore a snapshot on a new machine', 'sudo balsactl snapshot restore cluster.snapshot'],
     [

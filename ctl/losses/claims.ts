@@ -1,6 +1,7 @@
 // Finds the claims that go with other objects, and says what becomes of their data.
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, list, typedName } from '../objects/objects.ts';
 import { lossOfClaim } from './erased-volumes.ts';
@@ -21,6 +22,7 @@ async function claimLoss(client: ControlClient, { metadata, spec }: PersistentVo
   const volume = await ifReadable(get<PersistentVolume>(client, { resource: 'persistentvolumes', name }));
   if (volume === undefined) return `${claim} and its data, unless the volume ${name} is retained`;
   if (volume.spec.persistentVolumeReclaimPolicy === 'Retain') return `${claim}; its data stays in the volume ${name}`;
+  if (localPathOf(volume) !== undefined) return `${claim}; its files go into the trash`;
   return `${claim} and all data in its volume ${name}`;
 }
 

@@ -7,7 +7,11 @@ import t, { type Test } from 'tap';
 import { balsadCommand } from '../../daemon/node/command-line.ts';
 import { controlServerName } from '../../daemon/transport/grpc/channel-options.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
-import { BackupsService, RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
+import {
+  BackupsService,
+  EraseTrashResponse,
+  RestoreBackupResponse,
+} from '../../proto/generated/balsa/control/v1/backups.ts';
 import {
   ControlService,
   ListSnapshotsResponse,
@@ -23,7 +27,15 @@ const removesNothing = [
   ...['exec', 'attach', 'port-forward', 'console', 'doctor', 'completion', 'daemon logs', 'cert list', 'plugin list'],
   ...['rollout status', 'rollout history', 'rollout pause', 'node cordon', 'node uncordon', 'image list'],
   ...['token create', 'token list', 'member list', 'member promote', 'leader transfer', 'config list', 'config get'],
-  ...['snapshot save', 'snapshot status', 'snapshot list', 'volume list', 'volume backup', 'volume backups'],
+  ...[
+    'snapshot save',
+    'snapshot status',
+    'snapshot list',
+    'volume list',
+    'volume backup',
+    'volume backups',
+    'volume trash',
+  ],
   ...['migrate check', 'migrate volumes', 'secrets-encrypt status', 'dev up', 'dev list', 'dev envtest', 'kubeconfig'],
   ...['balsad join', 'balsad server', 'balsad agent', 'balsad crio-config', 'access grant', 'silence'],
 ];
@@ -88,6 +100,13 @@ const namesLosses: Readonly<Record<string, { words: string; replies: Replies; lo
     words: 'data --node=b --yes',
     replies: [[VolumesService.discardCopy, copyLoss]],
     loss: /^Warning: the copy on b/m,
+  },
+  'volume erase': {
+    words: 't1a2b3c4',
+    replies: [
+      [BackupsService.eraseTrash, EraseTrashResponse.create({ entries: [{ ...backup, trashCause: 'Deleted' }] })],
+    ],
+    loss: /^Warning: this erases the files of data in the trash.*\n.*add --yes/m,
   },
   'volume restore': {
     words: 'data',

@@ -3,7 +3,7 @@ import { undoManager } from '../../daemon/apimachinery/balsa/history.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { APIResource, APIResourceList, ObjectMeta } from '../../daemon/apimachinery/types/meta-v1.ts';
 import { collectionPath, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';
-import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { ListTrashResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { hasCode } from '../client/errors.ts';
 import { isOutage } from '../client/outage.ts';
@@ -16,6 +16,12 @@ export type ApiObject = KubernetesObject & { metadata: ObjectMeta; status?: unkn
 export interface UndoBackups {
   /** Newest first: those of the claim, and perhaps of the namespace's others. None without a repository. */
   list(namespace: string, claim: string): Promise<readonly VolumeBackup[]>;
+  /** The entries of the claim, and perhaps of the namespace's others. */
+  trash(namespace: string, claim: string): Promise<ListTrashResponse>;
+  /** Waits until a claim that was created from an entry of the trash has its files. */
+  untilFilled(entry: VolumeBackup): Promise<void>;
+  /** Replaces the files of the claim that exists with an entry of the trash. Returns the claims that get files with it. */
+  restoreInPlace(entry: VolumeBackup, isDryRun: boolean): Promise<readonly string[]>;
   /** Lets the namespace use a backup from before it was deleted. */
   grant(backup: VolumeBackup): Promise<void>;
 }

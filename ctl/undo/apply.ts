@@ -1,12 +1,12 @@
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import { messageOf } from '../client/errors.ts';
-import { read, resourcesOf, stopsUndo, type UndoApi } from './api.ts';
+import { groupKind, read, resourcesOf, stopsUndo, type UndoApi } from './api.ts';
 import { valueAt } from './cluster-fields.ts';
 import { planContents } from './contents.ts';
 import { withPresentOwners } from './owners.ts';
 import type { UndoPlan } from './plan.ts';
 import type { Step } from './step.ts';
-import { writeStep } from './write-step.ts';
+import { type Written, writeStep } from './write-step.ts';
 
 const crdTimeoutMs = 30_000;
 const crdPollMs = 100;
@@ -37,17 +37,35 @@ async function addOwners(api: UndoApi, step: Step, uid: string | undefined): Pro
   });
 }
 
+async function applyStep(api: UndoApi, step: Step): Promise<Written> {
+  const { backup, isRefill, wanted } = step;
+  if (backup === undefined) return writeStep(api, step);
+  if (isRefill) {
+    await api.backups?.restoreInPlace(backup, false);
+    return { stored: wanted, notes: [], lacksOwners: false };
+  }
+
+  if (['earlier namespace', 'unverified'].includes(backup.origin)) await api.backups?.grant(backup);
+  const written = await writeStep(api, step);
+  if (!backup.trashCause)
+    return { ...written, notes: [...written.notes, 'its first pod waits until the files are restored'] };
+  await api.backups?.untilFilled(backup);
+  return written;
+}
+
 async function* applySteps(
   api: UndoApi,
   { subject, preview }: UndoPlan,
   steps: readonly Step[],
 ): AsyncIterable<UndoResult> {
   const withoutOwners = new Map<Step, string | undefined>();
+  let lacksClaim = false;
   for (const step of steps) {
     const object = step.subject.name;
+    // A StatefulSet without its claim would start on an empty one. The other claims still get their files.
+    if (lacksClaim && !groupKind(step.old).startsWith('PersistentVolume')) return;
     try {
-      if (step.backup?.origin === 'earlier namespace') await api.backups?.grant(step.backup);
-      const { stored, notes, lacksOwners } = await writeStep(api, step);
+      const { stored, notes, lacksOwners } = await applyStep(api, step);
       if (lacksOwners) withoutOwners.set(step, stored.metadata.uid);
       yield {
         object,
@@ -56,8 +74,9 @@ async function* applySteps(
       };
     } catch (error) {
       yield failure(step, error);
-      // The later steps need the namespace, or the volume: a StatefulSet without its claim would start on an empty one.
-      if (step.subject === subject || step.isReservation || step.backup) return;
+      // The later steps need the namespace, or the volume.
+      if (step.subject === subject || step.isReservation) return;
+      lacksClaim ||= groupKind(step.old) === 'PersistentVolumeClaim';
     }
   }
   for (const [step, uid] of withoutOwners) {

@@ -1,6 +1,9 @@
-// The last backup of a deleted claim's volume. A claim that names it as its data source has those files before its first pod starts.
+// The last files of a deleted claim's volume, in the trash or in a backup. A claim that names them as its data source has
+// them before its first pod starts.
 import { credentials, status } from '@grpc/grpc-js';
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
+import { pollUntil } from '../../daemon/lib/retry.ts';
 import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
 import { groupRestoreCommand, groupSizeOf, lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
 import {
@@ -9,31 +12,79 @@ import {
   type VolumeBackup,
 } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { call } from '../client/call.ts';
-import { hasCode, messageOf } from '../client/errors.ts';
+import { hasCode, isNotFound, messageOf } from '../client/errors.ts';
+import { get } from '../objects/objects.ts';
 import { ageOf, newestOwn, shortIdOf } from '../volumes/backups.ts';
+import { describeStep, readOperation } from '../volumes/follow.ts';
+import { followRestore } from '../volumes/restore-outcome.ts';
+import { callRestore, isDeleted } from '../volumes/restore-requests.ts';
+import { trashOf } from '../volumes/trash.ts';
 import type { UndoBackups } from './api.ts';
+
+type Listing<T> = (namespace: string, claim: string) => Promise<T>;
+
+/** The claims of a namespace share a listing that is in flight. A user who may not list them all gets the claim's own. */
+function shared<T>(list: Listing<T>): Listing<T> {
+  const listings = new Map<string, Promise<T>>();
+  return (namespace, claim) => {
+    const listing = listings.get(namespace) ?? list(namespace, '').finally(() => listings.delete(namespace));
+    listings.set(namespace, listing);
+    return listing.catch((error: unknown) =>
+      hasCode(error, status.PERMISSION_DENIED) ? list(namespace, claim) : Promise.reject(error),
+    );
+  };
+}
+
+const fillWait = { intervalMs: 100, timeoutMs: 120_000 };
+
+async function untilFilled(control: ControlClient, volumes: VolumesClient, { namespace, claim }: VolumeBackup) {
+  const findObstacle = async (): Promise<string | undefined> => {
+    const reference = { resource: 'persistentvolumeclaims', namespace, name: claim };
+    if (!(await get<PersistentVolumeClaim>(control, reference)).spec.volumeName) return 'the claim has no volume yet';
+    // A new volume's restore ends only by succeeding, or with its claim.
+    return readOperation(volumes, VolumeOperation.create({ namespace, claim })).then(
+      (operation) =>
+        operation.type !== 'Restore' || operation.step === 'CleanUp' ? undefined : describeStep(operation),
+      (error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)),
+    );
+  };
+  const obstacle = await pollUntil(findObstacle, { ...fillWait, isDone: (found) => found === undefined });
+  if (obstacle !== undefined)
+    throw new Error(`its files have not come back yet (${obstacle}): see balsactl why pvc/${claim} -n ${namespace}`);
+}
 
 export function undoBackups(control: ControlClient): UndoBackups {
   // The channel has its own credentials, and closes with `control`.
   const client = new BackupsClient('', credentials.createSsl(), { channelOverride: control.getChannel() });
-  /** The claims of a namespace share a listing that is in flight. */
-  const listings = new Map<string, Promise<VolumeBackup[]>>();
-  const list = async (namespace: string, claim: string): Promise<VolumeBackup[]> =>
-    (await call<ListBackupsResponse>((done) => client.list({ namespace, claim, ifConfigured: true }, done))).backups;
+  const volumes = new VolumesClient('', credentials.createSsl(), { channelOverride: control.getChannel() });
+  const list = shared(
+    async (namespace, claim) =>
+      (await call<ListBackupsResponse>((done) => client.list({ namespace, claim, ifConfigured: true }, done))).backups,
+  );
   return {
+    trash: shared((namespace, claim) => trashOf(client, namespace, claim)),
+    untilFilled: (entry) => untilFilled(control, volumes, entry),
+    async restoreInPlace({ namespace, claim, id }, isDryRun) {
+      const request = { namespace, groupOf: claim, backup: id };
+      const { members } = await callRestore(client, { ...request, dryRun: true });
+      const claimUids = members.map(({ claimUid }) => claimUid);
+      const ordered = isDryRun ? [] : (await callRestore(client, { ...request, claimUids })).members;
+      for (const member of ordered.filter((member) => !isDeleted(member))) {
+        const { hasFailed, text } = await followRestore(volumes, member);
+        if (hasFailed) throw new Error(text);
+      }
+      return members.filter((member) => !isDeleted(member)).map(({ backup }) => backup!.claim);
+    },
     list(namespace, claim) {
-      const listing = listings.get(namespace) ?? list(namespace, '').finally(() => listings.delete(namespace));
-      listings.set(namespace, listing);
-      return listing
-        .catch((error) => (hasCode(error, status.PERMISSION_DENIED) ? list(namespace, claim) : Promise.reject(error)))
-        .catch((error: unknown) => {
-          // compat(0.2.0)
-          if (hasCode(error, status.UNIMPLEMENTED, status.PERMISSION_DENIED)) return [];
-          throw new Error(
-            `cannot list the backups: ${messageOf(error)}. To go on with empty volumes: balsactl undo with --no-backup`,
-          );
-        });
+      return list(namespace, claim).catch((error: unknown) => {
+        // compat(0.2.0)
+        if (hasCode(error, status.UNIMPLEMENTED, status.PERMISSION_DENIED)) return [];
+        throw new Error(
+          `cannot list the backups: ${messageOf(error)}. To go on with empty volumes: balsactl undo with --no-backup`,
+        );
+      });
     },
     async grant({ namespace, id }) {
       await call((done) => client.grant({ namespace, backup: id }, done));
@@ -41,23 +92,41 @@ export function undoBackups(control: ControlClient): UndoBackups {
   };
 }
 
-const isForeign = (origin: string): boolean => origin === 'earlier namespace' || origin === 'other cluster';
+const isForeign = (origin: string): boolean => origin !== '' && origin !== 'deleted claim';
+
+/** An administrator also sees the files of earlier namespaces of that name, and the claim's user may have named any volume. */
+function isOfClaim({ metadata, spec, status }: PersistentVolumeClaim, { volume, origin }: VolumeBackup): boolean {
+  const hadVolume = status?.phase === 'Bound' || spec.volumeName === `pvc-${metadata.uid}`;
+  return volume === spec.volumeName && (hadVolume || !isForeign(origin));
+}
+
+/** The files that the claim had at its deletion. Throws if they may be in a trash that is out of reach. */
+export async function trashedFilesOf(backups: UndoBackups | undefined, claim: PersistentVolumeClaim) {
+  const { namespace = '', name = '', annotations } = claim.metadata;
+  const { entries = [], unavailable = [] } = (await backups?.trash(namespace, name)) ?? {};
+  const node = annotations?.[selectedNode];
+  const own = entries
+    .filter((entry) => entry.trashCause === 'Deleted' && !entry.doubt && isOfClaim(claim, entry))
+    .filter((entry) => entry.origin !== 'unverified' || entry.node === node);
+  const hidden = unavailable.find((one) =>
+    one.volume === '' ? one.node === node : one.volume === claim.spec.volumeName,
+  );
+  if (own.length === 0 && hidden !== undefined)
+    throw new Error(
+      `the files of the claim ${name} cannot come back now: ${hidden.reason}. Repeat this command later. If the node is lost, remove it first`,
+    );
+  return own.find((entry) => entry.node === node) ?? own[0];
+}
 
 /** The shortest ID that the provisioner takes. */
 const minIdLength = 8;
 
-/**
- * The volume's newest backup, or else the one that it was filled from. An administrator also sees the backups of earlier namespaces
- * of that name, and the claim's user may have written any volume and any ID into it.
- */
+/** The volume's newest backup, or else the one that it was filled from. */
 export async function lastBackupOf(backups: UndoBackups | undefined, claim: PersistentVolumeClaim) {
   const { namespace = '', name = '' } = claim.metadata;
   const all = (await backups?.list(namespace, name)) ?? [];
   const source = backupNamedBy(claim) ?? '';
-  const { volumeName } = claim.spec;
-  const hadVolume = claim.status?.phase === 'Bound' || volumeName === `pvc-${claim.metadata.uid}`;
-  const ofVolume = all.filter(({ volume, origin }) => volume === volumeName && (hadVolume || !isForeign(origin)));
-  const newest = newestOwn(ofVolume);
+  const newest = newestOwn(all.filter((backup) => isOfClaim(claim, backup)));
   if (newest !== undefined) return lastOfCompleteGroup(all, newest);
   return all.find(({ id }) => source.length >= minIdLength && id.startsWith(source));
 }
@@ -80,7 +149,9 @@ export function setSourceBackup(claim: PersistentVolumeClaim, backup: VolumeBack
 }
 
 export const describeBackup = (backup: VolumeBackup): string =>
-  `backup ${shortIdOf(backup)}, which is ${ageOf(backup)} old (${[backup.consistency, backup.doubt].filter(Boolean).join('; ')})`;
+  backup.trashCause
+    ? `the entry ${backup.id} of the trash, as they were at the deletion`
+    : `backup ${shortIdOf(backup)}, which is ${ageOf(backup)} old (${[backup.consistency, backup.doubt].filter(Boolean).join('; ')})`;
 
 /** Undo fills only deleted claims from backups, so a pod's other claims may have later files. */
 export function groupNotesOn(backup: VolumeBackup): string[] {

@@ -49,8 +49,11 @@ const onUpdate: Readonly<Record<string, (old: ApiObject, wanted: ApiObject, pres
       : keeps(old, wanted, 'spec', 'claimRef', 'name'),
   PersistentVolumeClaim: (old, wanted) => {
     const kept = keeps(old, wanted, 'spec', 'volumeName');
-    const wayOut = `stop its pods, delete the claim with its present data, and run balsactl undo pvc/${old.metadata.name} -n ${old.metadata.namespace} --to ${old.metadata.resourceVersion}`;
-    return kept && `${kept}. If that volume was retained and you want it back: ${wayOut}`;
+    const undo = `balsactl undo pvc/${old.metadata.name} -n ${old.metadata.namespace} --to ${old.metadata.resourceVersion}`;
+    return (
+      kept &&
+      `${kept}. For its files from the trash: ${undo}. If that volume was retained, first stop the pods and delete the claim`
+    );
   },
   Pod: (old, wanted) => keeps(old, wanted, 'spec', 'nodeName'),
   Service: (old, wanted) => keeps(old, wanted, 'spec', 'clusterIP'),
@@ -91,10 +94,10 @@ export function caveatsAlone(wanted: ApiObject, present: ApiObject | undefined):
     !present &&
       kind === 'StatefulSet.apps' &&
       deletesClaims(wanted, 'whenDeleted') &&
-      'its claims were deleted with it: if their volumes were retained, undo the claims first',
+      'its claims were deleted with it: undo them first, or its pods begin on empty volumes',
     !present &&
       kind === 'HelmChart.helm.cattle.io' &&
-      'the chart is installed again, without the data that its uninstall deleted',
+      `the chart is installed again with empty volumes. For their files, first run balsactl undo release/${wanted.metadata.name} in the release's namespace`,
   ];
   return caveats.filter((caveat): caveat is string => Boolean(caveat));
 }

@@ -1,20 +1,23 @@
 import { status } from '@grpc/grpc-js';
 import t from 'tap';
-import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
+import { boundByController, selectedNode } from '../../daemon/apimachinery/volume-match.ts';
 import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
 import { planClaim } from './claims.ts';
 
-const backupOf = (id: string, isOfThisIncarnation = true) => ({ id, volume: 'pvc-1', isOfThisIncarnation });
+const backupOf = (id: string, isOfThisIncarnation = true) => ({ id, volume: 'pvc-1', origin: '', isOfThisIncarnation });
 const original = { kind: 'PersistentVolumeClaim', name: 'original' };
 const firstBackup = { ...backupSource, name: 'first' };
 
 /** The plan for a claim that was deleted with its volume. */
-function planFor(source: object | undefined, backups: object[]) {
+function planFor(source: object | undefined, backups: object[], inTrash = {}) {
   const claim = {
-    metadata: { namespace: 'shop', name: 'data', annotations: { [boundByController]: 'yes' } },
+    metadata: { namespace: 'shop', name: 'data', annotations: { [boundByController]: 'yes', [selectedNode]: 'a' } },
     spec: { volumeName: 'pvc-1', ...(source && { dataSource: source, dataSourceRef: source }) },
   };
-  const api = { get: () => Promise.reject({ code: status.NOT_FOUND }), backups: { list: async () => backups } };
+  const api = {
+    get: () => Promise.reject({ code: status.NOT_FOUND }),
+    backups: { list: async () => backups, trash: async () => inTrash },
+  };
   return planClaim(api, claim, claim);
 }
 
@@ -25,8 +28,33 @@ t.test('a claim keeps the data source of its manifest, and gets its last backup'
   }
 });
 
-t.test('the plan says that a clone without a backup is cloned again', async (t) => {
-  t.match((await planFor(original, [])).notes, [/asks for a new clone of the claim original/]);
+t.test('a claim whose files are gone stays deleted, and the plan says what --no-backup would give it', async (t) => {
+  t.match(
+    (await planFor(original, [])).lacksFiles,
+    /--no-backup, the claim asks for a new clone of the claim original/,
+  );
+});
+
+t.test('the files at the deletion come before any backup, unless they may not be whole or its own', async (t) => {
+  const entry = { id: 't0000001', volume: 'pvc-1', node: 'b', trashCause: 'Deleted', origin: 'deleted claim' };
+  const chosen = async (...entries: object[]) => (await planFor(undefined, [backupOf('last')], { entries })).backup.id;
+  t.equal(await chosen(entry), entry.id);
+  t.equal(await chosen(entry, { ...entry, id: 't0000002', node: 'a' }), 't0000002', "the copy on the claim's node");
+  for (const change of [
+    { trashCause: 'Replaced' },
+    { volume: 'pvc-2' },
+    { doubt: 'outdated' },
+    { origin: 'unverified' },
+  ])
+    t.equal(await chosen({ ...entry, ...change }), 'last', JSON.stringify(change));
+});
+
+t.test('no older backup stands in for files that may be in a trash out of reach', async (t) => {
+  const planWith = (node: string, volume: string) =>
+    planFor(undefined, [backupOf('last')], { unavailable: [{ node, volume, reason: 'it is down' }] });
+  await t.rejects(planWith('a', ''), /cannot come back now: it is down/);
+  await t.rejects(planWith('b', 'pvc-1'), /cannot come back now: it is down/);
+  t.equal((await planWith('b', '')).backup.id, 'last');
 });
 
 t.test("a claim's own backup comes before a newer one by a trial restore of the cluster", async (t) => {
@@ -61,7 +89,10 @@ t.test("a claim takes no volume that is another's, is being deleted, or cannot b
 
 t.test("what a user writes into a claim does not get it an earlier namespace's backup", async (t) => {
   const backup = { ...backupOf('0123abcd99'), origin: 'earlier namespace' };
-  const api = { get: () => Promise.reject({ code: status.NOT_FOUND }), backups: { list: async () => [backup] } };
+  const api = {
+    get: () => Promise.reject({ code: status.NOT_FOUND }),
+    backups: { list: async () => [backup], trash: async () => ({}) },
+  };
   const backupFor = async (volumeName: string, phase: string, more = {}, uid = '2') => {
     const metadata = { namespace: 'shop', name: 'data', uid, annotations: { [boundByController]: 'yes', ...more } };
     const claim = { metadata, spec: { volumeName }, status: { phase } };

@@ -4,9 +4,12 @@ import { copyJson } from '../../daemon/apimachinery/json-value.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
 import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
+import { backupNamedBy } from '../../daemon/local-path/rules/operation.ts';
+import { isTrashId } from '../../daemon/local-path/rules/trash.ts';
 import { hasCode } from '../client/errors.ts';
-import { type ApiObject, readIfAllowed, type Subject, subjectOf, type UndoApi } from './api.ts';
-import { describeBackup, groupNotesOn, lastBackupOf, setSourceBackup } from './backups.ts';
+import { type ApiObject, groupKind, readIfAllowed, type Subject, subjectOf, type UndoApi } from './api.ts';
+import { describeBackup, groupNotesOn, lastBackupOf, setSourceBackup, trashedFilesOf } from './backups.ts';
+import type { Candidate } from './plan-object.ts';
 import type { Step, Steps } from './step.ts';
 
 function whyUnusable(
@@ -56,7 +59,7 @@ export async function planClaim(
   api: UndoApi,
   old: ApiObject,
   last: ApiObject,
-): Promise<Steps & Pick<Step, 'backup'> & { readonly object: ApiObject }> {
+): Promise<Steps & Pick<Step, 'backup' | 'lacksFiles'> & { readonly object: ApiObject }> {
   const { volumeName } = (last as PersistentVolumeClaim).spec;
   if (!volumeName) return { object: old, steps: [], notes: [] };
   const object = copyJson(old) as PersistentVolumeClaim;
@@ -68,7 +71,8 @@ export async function planClaim(
   const problem = whyUnusable(volume, last as PersistentVolumeClaim);
   if (problem === undefined) return { object, ...(await reserve(api, subject, volume as PersistentVolume)) };
   if (!isNamedByUser) delete object.spec.volumeName;
-  const backup = await lastBackupOf(api.backups, last as PersistentVolumeClaim);
+  const deleted = last as PersistentVolumeClaim;
+  const backup = (await trashedFilesOf(api.backups, deleted)) ?? (await lastBackupOf(api.backups, deleted));
   setSourceBackup(object, isNamedByUser ? undefined : backup);
   if (backup !== undefined && !isNamedByUser) {
     const note = `${subject.name} ${problem}. The claim gets the files of ${describeBackup(backup)}; with balsactl undo --no-backup it ${asksFor(object)}`;
@@ -78,9 +82,30 @@ export async function planClaim(
     ? `. To have the files of ${describeBackup(backup)}: balsactl volume restore ${backup.claim} -n ${backup.namespace} --into <name>`
     : '';
   const outcome = isNamedByUser ? 'stays Pending until that volume is available' : asksFor(object);
+  if (api.backups !== undefined && !isNamedByUser) {
+    const lacksFiles = `${subject.name} ${problem}, and neither the trash nor a backup has its files. With --no-backup, the claim ${outcome}`;
+    return { object, lacksFiles, steps: [], notes: [`stays deleted: ${lacksFiles}`] };
+  }
   return {
     object,
     steps: [],
     notes: [`its data does not come back: ${subject.name} ${problem}. The claim ${outcome}${other}`],
+  };
+}
+
+/** A StatefulSet or a GitOps tool creates a deleted claim again at once, with an empty volume. That claim gets the old files. */
+export async function planRefill(api: UndoApi, { subject, earlier, present }: Candidate): Promise<Steps | undefined> {
+  const last = earlier.deletion?.last;
+  if (present === undefined || last === undefined || groupKind(last) !== 'PersistentVolumeClaim') return undefined;
+  // An earlier undo has filled the claim, and what is left in the trash is another copy of the same files.
+  if (isTrashId(backupNamedBy(present as PersistentVolumeClaim))) return undefined;
+  const backup = await trashedFilesOf(api.backups, last as PersistentVolumeClaim);
+  if (backup === undefined) return undefined;
+
+  const claims = await api.backups!.restoreInPlace(backup, true);
+  const note = `was created again. Its pods stop, the present files of ${claims.join(', ')} go into the trash, and it gets those of ${describeBackup(backup)}`;
+  return {
+    steps: [{ subject, old: present, present, wanted: present, backup, isRefill: true }],
+    notes: [`${subject.name}: ${note}`],
   };
 }

@@ -16,9 +16,10 @@ const parallelReads = 8;
 /**
  * The order in which kinds are restored. Objects that pods need or are confined by come before pods, and claims before
  * a StatefulSet makes new ones. An operator finds its Secrets before it can generate others. A new quota refuses
- * everything until its usage is counted.
+ * everything until its usage is counted, and a webhook until its pods run.
  */
 const order = [
+  ...['Namespace', crdKind, 'StorageClass.storage.k8s.io', 'PriorityClass.scheduling.k8s.io', 'PersistentVolume'],
   ...[
     'ServiceAccount',
     'Role.rbac.authorization.k8s.io',
@@ -28,6 +29,7 @@ const order = [
   ],
   ...['NetworkPolicy.networking.k8s.io', 'PersistentVolumeClaim', 'Service', 'Pod', 'LimitRange'],
   ...['built-in', 'custom', 'ResourceQuota'],
+  ...['Mutating', 'Validating'].map((kind) => `${kind}WebhookConfiguration.admissionregistration.k8s.io`),
 ];
 /** No controller can make the content of these again. */
 const dataKinds = ['Secret', 'ConfigMap', 'PersistentVolumeClaim'];
@@ -81,19 +83,18 @@ function whyLeft({ subject, earlier, present }: Candidate): string | undefined {
     : undefined;
 }
 
-export async function listContents(
+/** What was deleted in the namespace, or of the CRD, at `path`. */
+export async function listDeleted(api: UndoApi, path: string, after: string, before = Number.MAX_SAFE_INTEGER) {
+  return (await read<DeletedContents>(api, `${path}?history=deleted&${after}&before=${before}`))!;
+}
+
+export function listContents(
   api: UndoApi,
   { path }: Subject,
   { moment, revision, deletion }: EarlierState,
 ): Promise<DeletedContents> {
   const after = 'revision' in moment ? `after=${moment.revision}` : `after=${revision}&afterTime=${moment.time}`;
-  const contents = await read<DeletedContents>(
-    api,
-    `${path}?history=deleted&${after}&before=${deletion!.revision + 1}`,
-  );
-  // compat(0.1.1)
-  if (contents?.kind !== 'DeletedContents') throw new Error('the server runs an older balsad: upgrade it to use undo');
-  return contents;
+  return listDeleted(api, path, after, deletion!.revision + 1);
 }
 
 /** Objects of a CRD can have the same name in several namespaces. */
@@ -122,13 +123,21 @@ async function readCandidate(
   }
 }
 
-export async function planContents(api: UndoApi, subject: Subject, container: EarlierState): Promise<Steps> {
-  const { items, warnings } = await listContents(api, subject, container);
+export const planContents = async (api: UndoApi, subject: Subject, container: EarlierState): Promise<Steps> =>
+  planDeleted(api, await listContents(api, subject, container), container);
+
+/** Plans the return of deleted objects to their states at the container's moment. `choose` picks some of them. */
+export async function planDeleted(
+  api: UndoApi,
+  { items, warnings }: Pick<DeletedContents, 'items' | 'warnings'>,
+  container: EarlierState,
+  choose = (all: Candidate[]): Candidate[] => all,
+): Promise<Steps> {
   const reads = new KeyedSemaphore(parallelReads);
   const found = await Promise.all(
     items.map((item) => reads.run('', undefined, () => readCandidate(api, item, container))),
   );
-  const all = found.filter((one) => typeof one === 'object').sort((a, b) => rankOf(a) - rankOf(b));
+  const all = choose(found.filter((one) => typeof one === 'object')).sort((a, b) => rankOf(a) - rankOf(b));
   const notes = [...warnings, ...found.filter((one) => typeof one === 'string')];
   const later = found.filter((one) => one === undefined).length;
   if (later > 0 && container.undoes === undefined)

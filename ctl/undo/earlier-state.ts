@@ -33,12 +33,12 @@ function objectOf({ name }: Subject, { object, unreadable, revision }: ObjectSta
   return object as ApiObject | undefined;
 }
 
-/** Returns the newest state that `isWanted` accepts, of those in which the object's deletion had not begun. */
-async function findState(
+/** Returns the newest state that `isWanted` accepts, of those in which the object's deletion had not begun. `next` is the state after it. */
+export async function findState(
   api: UndoApi,
   subject: Subject,
   upTo: number,
-  isWanted: (object: ApiObject) => boolean,
+  isWanted: (object: ApiObject, next: unknown) => boolean,
 ): Promise<{ found?: EarlierState; range: HistoryRange }> {
   let next: RecordedChange | undefined;
   let deletion: EarlierState['deletion'];
@@ -51,7 +51,7 @@ async function findState(
       if (next?.type === 'Deleted')
         deletion = state.object && { revision: next.revision, last: state.object as ApiObject };
       const object = revision <= upTo ? objectOf(subject, state) : undefined;
-      if (object !== undefined && object.metadata.deletionTimestamp === undefined && isWanted(object)) {
+      if (object !== undefined && object.metadata.deletionTimestamp === undefined && isWanted(object, next?.object)) {
         const moment = { revision: next === undefined ? revision : next.revision - 1 };
         return { found: { object, revision, moment, undoes: next, deletion, warnings: page.warnings }, range };
       }

@@ -34,7 +34,12 @@ export async function planObject(
     ...lost.map((owner) => `loses its owner ${ownerName(owner)}, which is deleted or not readable with your rights`),
   ];
   return {
-    steps: isDone ? [] : [...(claim?.steps ?? []), { subject, old, present, wanted, backup: claim?.backup }],
+    steps: isDone
+      ? []
+      : [
+          ...(claim?.steps ?? []),
+          { subject, old, present, wanted, backup: claim?.backup, lacksFiles: claim?.lacksFiles },
+        ],
     notes: notes.map((note) => `${subject.name}: ${note}`),
   };
 }

@@ -17,10 +17,12 @@ import {
   type UndoApi,
 } from './api.ts';
 import { caveatsAlone, deletesClaims } from './caveats.ts';
+import { planRefill } from './claims.ts';
 import { valueAt } from './cluster-fields.ts';
 import { hasContents, inNamespace, listContents, planContents } from './contents.ts';
 import { type EarlierState, NoEarlierStateError, stateAtMoment, stateBeforeLastChange } from './earlier-state.ts';
 import { type Candidate, planObject } from './plan-object.ts';
+import { planRelease } from './release.ts';
 import { changeOf, type PlannedChange, type Step, type Steps } from './step.ts';
 import { writeStep } from './write-step.ts';
 
@@ -50,7 +52,7 @@ function refuseTerminating({ name, target }: Subject, present: ApiObject | undef
   if (present?.metadata.deletionTimestamp === undefined) return;
   const hasData = ['Namespace', 'PersistentVolumeClaim'].includes(groupKind(present));
   const advice = hasData
-    ? '. A volume keeps its data only if its persistentVolumeReclaimPolicy is Retain before its claim goes'
+    ? ". The files of a local-path volume go into the trash. Another driver's volume keeps its data only if its persistentVolumeReclaimPolicy is Retain before its claim goes"
     : '';
   throw new Error(
     `${name} is terminating, which cannot be stopped: repeat the undo once it is gone. balsactl why ${target} shows what it waits for${advice}`,
@@ -111,26 +113,42 @@ async function lateChanges(
 
 /** Works out what going back to `to`, or to before the last change, would do. Changes nothing; throws if it cannot be done. */
 export async function planUndo(api: UndoApi, reference: ObjectReference, to?: Moment): Promise<UndoPlan> {
+  const namespace = reference.namespace || 'default';
+  const isRelease = reference.resource === 'release';
+  const release = isRelease ? await planRelease(api, { namespace, name: reference.name }, to) : undefined;
+  if (release !== undefined) return planOf(release, [release]);
+
   const { served } = await objectPath(api.get, reference).catch((error: unknown) => {
     if (!isApiError(error, 'NotFound')) throw error;
+    if (isRelease)
+      throw new NoEarlierStateError(`the history has no Helm release ${reference.name} in the namespace ${namespace}`);
     throw new NoEarlierStateError(`${error.message}. If its CRD was deleted: balsactl undo crd/<plural>.<group>`);
   });
-  const subject = await subjectOf(api, served, reference.namespace || 'default', reference.name);
+  const subject = await subjectOf(api, served, namespace, reference.name);
   const present = await read(api, subject.path);
   refuseTerminating(subject, present);
   const earlier = await (to === undefined
     ? stateBeforeLastChange(api, subject, present)
     : stateAtMoment(api, subject, to));
-  const parts = [await planNamed(api, { subject, earlier, present })];
+  const candidate = { subject, earlier, present };
+  const parts = [(await planRefill(api, candidate)) ?? (await planNamed(api, candidate))];
   const isCrd = groupKind(earlier.object) === crdKind;
   const late = isCrd && present === undefined ? await lateChanges(api, subject, earlier) : undefined;
   if (hasContents(earlier.object) && late === undefined) {
     const alone = { steps: [], notes: [`${subject.name} was not deleted since, so its objects stay as they are`] };
     parts.push(earlier.deletion === undefined ? alone : await planContents(api, subject, earlier));
   }
+  if (parts.every(({ steps }) => steps.length === 0) && earlier.undoes?.type === 'Deleted')
+    parts.push({ steps: [], notes: [`${subject.name} was created again, and undo deletes nothing`] });
+  return planOf(candidate, parts, late);
+}
+
+function planOf(
+  { subject, earlier, present }: Candidate,
+  parts: readonly Steps[],
+  late?: Pick<UndoPreview, 'changes' | 'notes'>,
+): UndoPlan {
   const steps = parts.flatMap((part) => part.steps);
-  if (steps.length === 0 && earlier.undoes?.type === 'Deleted')
-    parts.push({ steps, notes: [`${subject.name} was created again, and undo deletes nothing`] });
   const preview = {
     object: subject.name,
     namespace: earlier.object.metadata.namespace,

@@ -16,6 +16,10 @@ export interface Step {
   readonly isReservation?: boolean;
   /** The claim that it creates is filled from this. */
   readonly backup?: VolumeBackup | undefined;
+  /** True if the step writes no object, but gives the claim that exists the files of `backup`. */
+  readonly isRefill?: boolean;
+  /** Why the claim's files cannot come back. The step then fails, so that no application begins on an empty volume. */
+  readonly lacksFiles?: string | undefined;
 }
 
 export interface Steps {

@@ -1,6 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { copyJson, equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { PersistentVolume, Service } from '../../daemon/apimachinery/types/core-v1.ts';
+import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
 import { hasCode } from '../client/errors.ts';
 import { refusedAllocations } from './allocations.ts';
 import { type ApiObject, groupKind, read, type UndoApi } from './api.ts';
@@ -60,7 +61,8 @@ function isAsPlanned({ subject, present, old, isReservation }: Step, now: ApiObj
 
 /** Writes one step. Throws if someone has changed the object since the plan; what the cluster sets may have changed. */
 export async function writeStep(api: UndoApi, step: Step, isDryRun = false): Promise<Written> {
-  const { subject, old } = step;
+  const { subject, old, backup, lacksFiles } = step;
+  if (lacksFiles !== undefined) throw new Error(lacksFiles);
   for (let attempt = 1; ; attempt++) {
     const now = await read(api, subject.path);
     if (!isAsPlanned(step, now)) throw new Error('it has changed since the diff was made, and is left as it is');
@@ -70,6 +72,9 @@ export async function writeStep(api: UndoApi, step: Step, isDryRun = false): Pro
     const wanted = step.isReservation
       ? { ...now!, spec: (old as PersistentVolume).spec }
       : restored(subject, object, now);
+    // Only the node whose trash has the files can give them back.
+    if (backup?.trashCause)
+      wanted.metadata.annotations = { ...wanted.metadata.annotations, [selectedNode]: backup.node };
     try {
       return { ...(await send(api, step, wanted, isDryRun)), lacksOwners: missing.length > 0 };
     } catch (error) {

@@ -85,8 +85,8 @@ export async function remove(
     await discardCopy(client, volume, row, seconds);
   } else {
     await requestRemoval(client, row, volumes);
-    const owner = row.claim ? `, which belonged to the claim ${row.claim}` : '';
-    warnOfLosses([`this deletes all data in ${row.path} on ${row.node}${owner}`]);
+    const owner = row.claim ? `, which belonged to the claim ${row.claim},` : '';
+    warnOfLosses([`this moves the files in ${row.path} on ${row.node}${owner} to the trash`]);
     await waitForRemoval(client, row, seconds);
   }
   tell(flags, `volume ${name} removed from ${row.node}`, { volume: name, node: row.node, path: row.path });

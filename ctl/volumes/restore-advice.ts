@@ -8,7 +8,12 @@ import { ageOf, printDoubt, shortIdOf } from './backups.ts';
 export const say = (line: string): void => void process.stderr.write(`${escapeControls(line)}\n`);
 
 export function describe(backup: VolumeBackup): string {
-  const { claim, usedBytes, consistency, origin } = backup;
+  const { id, claim, usedBytes, consistency, origin, trashCause } = backup;
+  if (trashCause)
+    return escapeControls(
+      `the files of ${claim} in the trash (entry ${id}, ${trashCause.toLowerCase()} ${ageOf(backup)} ago)`,
+    );
+
   const facts = [`${ageOf(backup)} old`, formatBytes(Number(usedBytes)), consistency, origin].filter(Boolean);
   return escapeControls(`backup ${shortIdOf(backup)} of ${claim} (${facts.join(', ')})`);
 }
@@ -45,6 +50,12 @@ export function sayHowToCopyPartners(review: RestoreBackupResponse): void {
     const command = commandFor(partner, copyNameOf(partner));
     say(`A copy of a database also needs ${describe(partner)}, which is of the same moment: ${command}`);
   }
+}
+
+export function sayWayBack(namespace: string, claim: string): void {
+  say(
+    `To take this back, find the replaced files with balsactl volume trash -n ${namespace}, and run: balsactl volume restore ${claim} -n ${namespace} --from-trash <entry>`,
+  );
 }
 
 export function warnOfUnrestoredClaims({ unrestoredClaims }: RestoreBackupResponse): void {

@@ -4,7 +4,7 @@ import { confirm } from '../../daemon/lib/confirm.ts';
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
-import { describe, describePods, say, warnOfUnrestoredClaims } from './restore-advice.ts';
+import { describe, describePods, say, sayWayBack, warnOfUnrestoredClaims } from './restore-advice.ts';
 import { followRestore, type RestoreOutcome } from './restore-outcome.ts';
 import { callRestore, isDeleted, recreateClaim } from './restore-requests.ts';
 
@@ -57,4 +57,5 @@ export async function restoreGroup(
   requireSuccess(outcomes);
 
   for (const { text, result } of outcomes) tell(flags, text, result);
+  if (!members.every(isDeleted)) sayWayBack(namespace, claim);
 }

@@ -11,6 +11,7 @@ import {
   say,
   sayAlternatives,
   sayHowToCopyPartners,
+  sayWayBack,
   warnOfUnrestoredClaims,
 } from './restore-advice.ts';
 import { restoreGroup } from './restore-group.ts';
@@ -82,4 +83,5 @@ export async function restore(clients: BackupClients, claim: string, flags: Rest
   const { hasFailed, text, result } = await followRestore(volumes, await callRestore(backups, request), into || claim);
   if (hasFailed) throw new Error(text);
   tell(flags, text, result);
+  if (into === '') sayWayBack(namespace, claim);
 }

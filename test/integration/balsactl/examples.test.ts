@@ -22,7 +22,7 @@ const needs: Readonly<Record<string, RegExp>> = {
   'a second node': /node-2|^volume cancel|^volume convert .*--replicas/,
   'a person at a terminal or browser': / -it |^console$/,
   "this machine's service or home directory": /^(install|uninstall|upgrade|kubeconfig$)/,
-  'a lost or orphaned volume, or a lost plugin': /^(volume (accept|remove)|plugin remove)/,
+  'a lost or orphaned volume, or a lost plugin': /^(volume (accept|remove|erase)|plugin remove)/,
   'a k3s cluster': /^migrate /,
   'minutes, until pods have read their new tokens': /^ca rotate/,
 };
