@@ -69,6 +69,7 @@ interface OciImage {
     Env?: string[] | null;
     WorkingDir?: string;
     StopSignal?: string;
+    Volumes?: Record<string, unknown> | null;
   };
 }
 
@@ -80,6 +81,7 @@ const imageConfigOf = (image: OciImage | undefined): ImageConfig | undefined =>
     workingDir: image.config?.WorkingDir ?? '',
     path: image.config?.Env?.findLast((variable) => variable.startsWith('PATH='))?.slice('PATH='.length),
     stopSignal: image.config?.StopSignal,
+    volumes: Object.keys(image.config?.Volumes ?? {}),
   };
 
 /** Told of each call that has ended: its method, how long it took, and whether it failed. */

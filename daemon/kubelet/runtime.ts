@@ -58,6 +58,8 @@ export interface ImageConfig {
   /** The image's variable PATH. */
   readonly path: string | undefined;
   readonly stopSignal?: string | undefined;
+  /** The paths of its VOLUME instructions. */
+  readonly volumes?: readonly string[];
 }
 
 export interface RegistryAuth {

@@ -1,5 +1,4 @@
-/** A container's volumes as it sees them: a mount can hide the image's files, and an image's VOLUME can hide a mount. */
-import { posix } from 'node:path';
+/** A container's volumes as it sees them: a mount can hide the image's files. */
 import { execIn } from '../active/exec.ts';
 import { shortName } from '../words.ts';
 import type { Doubts, Inspected, Inspection } from './doubt.ts';
@@ -26,26 +25,3 @@ export const emptyWebRoot: Inspection = (inspected) =>
     const summary = `volume ${name} is empty, and hides any files that the image has in ${mountPath}`;
     return { weight: 'remarkable', summary, next: 'copy the files into the volume, or mount it at another path' };
   });
-
-/** The runtime mounts a temporary directory at an image's VOLUME, also below the mountPath of a claim. */
-export const imageVolumes: Inspection = (inspected) => {
-  const { pod, container } = inspected;
-  const { volumeMounts: mounts = [] } = container;
-  const claimed = mounts.filter(({ name }) =>
-    pod.spec.volumes?.some((one) => one.name === name && one.persistentVolumeClaim),
-  );
-  const table = claimed.length > 0 ? outputOf(['cat', '/proc/self/mountinfo'], 'the mounts', inspected) : '';
-  const declared = mounts.map(({ mountPath }) => posix.resolve('/', mountPath));
-  return (table ?? '').split('\n').flatMap((line): Doubts => {
-    const [, , , root = '', path = ''] = line.split(' ');
-    const claim = claimed.find(({ mountPath }) => path.startsWith(`${posix.resolve('/', mountPath)}/`));
-    // containerd, CRI-O and Docker each keep such a directory below one named volumes or mounts.
-    if (claim === undefined || declared.includes(path) || !/\/(volumes|mounts)\/[\da-f]{32}/.test(root)) return [];
-    return {
-      weight: 'odd',
-      summary: `what container ${container.name} writes to ${path} is lost with the container: its image has a VOLUME there, which covers that part of volume ${claim.name}`,
-      next: `save the files first, since any restart loses them; then set the mountPath ${claim.mountPath} to ${path}`,
-      object: null,
-    };
-  });
-};

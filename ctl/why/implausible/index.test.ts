@@ -238,21 +238,6 @@ t.test('a field that the API has dropped', async (t) => {
   t.equal(saidOf({ comment: 'harmless' }), '');
 });
 
-t.test("an image's VOLUME below a claim's mountPath", async (t) => {
-  const web = podWith('web', ready, {
-    ...files({ mountPath: '/var/lib/pg' }),
-    volumes: [{ name: 'conf', persistentVolumeClaim: { claimName: 'c' } }],
-  });
-  const saidWith = (path) => {
-    const attempt = () => `1 0 8:1 /containers/ab/volumes/${'0f'.repeat(32)} ${path} rw - ext4 /dev/sda1 rw`;
-    return walkFrom(web, checkObject, thoroughFacts({}, { attempt }))
-      .map(({ summary }) => summary)
-      .join();
-  };
-  t.match(saidWith('/var/lib/pg/data'), /writes to \/var\/lib\/pg\/data is lost/);
-  t.equal(saidWith('/var/log'), '');
-});
-
 t.test('the candidates are those of the pod that fails furthest down', async (t) => {
   const pods = [
     podWith('web', crashed, env({ DB_HOST: 'my-db' })),

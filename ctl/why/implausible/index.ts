@@ -14,7 +14,7 @@ import { editCommand } from '../words.ts';
 import { type Doubt, findingsFor, type Inspected, type Inspection, logged } from './doubt.ts';
 import { checkDroppedFields } from './dropped-fields.ts';
 import { fileInspections } from './files.ts';
-import { emptyWebRoot, imageVolumes } from './hiding-mounts.ts';
+import { emptyWebRoot } from './hiding-mounts.ts';
 import { declaredPorts } from './ports.ts';
 import { programInspections } from './program.ts';
 import { quotedInspections } from './quoted.ts';
@@ -28,7 +28,6 @@ const inspections: readonly Inspection[] = [
   serviceLinks,
   ...fileInspections,
   volumeAccess,
-  imageVolumes,
   emptyWebRoot,
   declaredPorts,
   rights,

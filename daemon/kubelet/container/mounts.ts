@@ -13,6 +13,7 @@ import { containerDirectory, hostsFilePath, type KubeletPaths, subPathsDirectory
 import { writeMountedFile } from '../pod-files/mounted-file.ts';
 import { handlerHas, type RuntimeFeatures } from '../runtime-features.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
+import { mountsOverDeclaredVolumes } from './declared-volumes.ts';
 import { expand } from './expansion.ts';
 import { hostsFile } from './hosts-file.ts';
 import { uidOf } from './labels.ts';
@@ -29,6 +30,8 @@ const maxPathLength = 4096;
 export interface MountOptions {
   readonly pod: Pod;
   readonly container: Container;
+  /** The paths that the image declares as a VOLUME. */
+  readonly declaredVolumes?: readonly string[] | undefined;
   readonly paths: KubeletPaths;
   readonly volumes: ReadonlyMap<string, MountedVolume>;
   readonly environment: ReadonlyMap<string, string>;
@@ -158,7 +161,8 @@ export async function containerDevices({ container, volumes }: MountOptions): Pr
 export async function containerMounts(options: MountOptions): Promise<Mount[]> {
   const { pod, container, paths, podIps } = options;
   const mounts: Mount[] = [];
-  for (const [index, mount] of (container.volumeMounts ?? []).entries())
+  const added = mountsOverDeclaredVolumes(pod, container, options.declaredVolumes ?? []);
+  for (const [index, mount] of [...(container.volumeMounts ?? []), ...added].entries())
     mounts.push(await volumeMount(mount, index, options));
   const uid = uidOf(pod);
   if (podIps.length > 0 && !mounts.some((mount) => mount.containerPath === '/etc/hosts')) {

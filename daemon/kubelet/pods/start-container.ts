@@ -6,6 +6,7 @@ import type { Container, EphemeralContainer, Pod } from '../../apimachinery/type
 import { namesIn } from '../../host/files.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { containerConfig } from '../container/container-config.ts';
+import { hasWritableClaim } from '../container/declared-volumes.ts';
 import { containerEnvironment } from '../container/environment.ts';
 import { execSizeWarning } from '../container/exec-limits.ts';
 import { uidOf } from '../container/labels.ts';
@@ -115,6 +116,7 @@ async function buildConfig(
   const mountOptions: MountOptions = {
     pod,
     container,
+    declaredVolumes: hasWritableClaim(pod, container) ? (await context.runtime.imageConfig(image.id))?.volumes : [],
     paths: context.paths,
     volumes,
     environment,

@@ -8,7 +8,7 @@ import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { listBackups } from '../../../daemon/restic/backups.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { createTestNode, requireRoot } from '../../harness/test-node.ts';
-import { claim, deploymentWithClaim, inVolume } from '../../harness/volumes.ts';
+import { claim, deploymentWithClaim, inVolume, volumeOf } from '../../harness/volumes.ts';
 
 requireRoot();
 t.setTimeout(600_000);
@@ -139,7 +139,8 @@ t.test("files that a pod writes to its image's VOLUME, or to a mount in the clai
   const { stdout } = await node.balsactl('volume', 'backup', 'db');
   t.match(stdout, /pods were not stopped/);
   const [, accept, paths] = /kubectl (annotate .*=([^\s;]+))/.exec(stdout);
-  t.same(paths.split(',').sort(), ['/beside', '/data/inside', '/data/wal']);
+  t.same(paths.split(',').sort(), ['/beside', '/data/wal']);
+  t.equal(readFileSync(join((await volumeOf(node, 'db')).path, 'inside/table'), 'utf8'), 'row\n', 'the claim has it');
   t.match(await eventOf('BackupMissesFiles'), accept);
   t.match(await status(), accept);
   await node.kubectl(accept.split(' '));
