@@ -33,6 +33,7 @@ const depends = [
   'iproute2',
   'conntrack',
   'haproxy',
+  'rsync',
   'dbus | dbus-system-bus',
 ];
 
@@ -161,7 +162,7 @@ function writeControl(stage, version, architecture) {
     Maintainer: 'Balsa <balsa@localhost>',
     'Installed-Size': kibibytes,
     Depends: [...(values['with-node'] ? [] : ['nodejs (>= 26)']), libraries(binaries), ...depends].join(', '),
-    Recommends: 'rclone, restic, rsync, xfsprogs',
+    Recommends: 'rclone, restic, xfsprogs',
     // Not Depends: what it recommends makes apt install a kernel on hosts that have none of Debian's.
     Suggests: 'drbd-utils, wireguard-tools',
     Section: 'admin',

@@ -252,6 +252,8 @@ export const checks: readonly Check[] = [
   programCheck('conntrack', 'conntrack', 'warning', 'inspecting connections'),
   programCheck('haproxy', 'haproxy', 'warning', 'Ingress'),
   programCheck('mkfs.xfs', 'xfsprogs', 'warning', 'a StorageClass with enforceSize'),
+  programCheck('rsync', 'rsync', 'warning', 'consistent backups, and to move or clone volumes'),
+  programCheck('restic', 'restic', 'warning', 'backups'),
   programCheck('rclone', 'rclone', 'warning', "agents' backups to B2, Azure or GCS, on servers"),
 ];
 

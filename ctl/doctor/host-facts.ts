@@ -96,6 +96,8 @@ export const programNames = [
   'conntrack',
   'haproxy',
   'mkfs.xfs',
+  'rsync',
+  'restic',
   'rclone',
 ];
 export const pluginNames = cniPluginNames;

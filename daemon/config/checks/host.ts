@@ -6,6 +6,7 @@ import { readTextFile } from '../../apimachinery/text-file.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { isWildcard } from '../../lib/host-port.ts';
 import { canonicalIp, cidrsContain, isIpv6 } from '../../lib/ip.ts';
+import { isInstalled } from '../../lib/program-path.ts';
 import { statIfPresent } from '../../lib/stat-if-present.ts';
 import { isLocalAddress } from '../host-facts.ts';
 import { amountOf, kubeletSettings } from '../kubelet-settings.ts';
@@ -159,6 +160,15 @@ export const hostChecks: readonly OptionCheck[] = [
         ),
     }),
   ),
+  {
+    options: ['backupConfig'],
+    role: 'agent',
+    severity: 'warn',
+    problem: ({ backupConfig }) =>
+      backupConfig !== '' &&
+      !isInstalled('rsync') &&
+      'rsync is not installed, so a running database cannot be backed up consistently: install the package rsync on every node',
+  },
   {
     options: ['swapBehavior'],
     role: 'agent',

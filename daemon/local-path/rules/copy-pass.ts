@@ -32,6 +32,8 @@ export interface CopyPass {
   readonly isRepeated?: boolean;
   /** Compresses the stream, which helps with sparse files: rsync sends their holes as zeros. */
   readonly compresses?: boolean;
+  /** For a clone: its source's claim has asked for `Live` copies, so the files need not be of one moment. */
+  readonly acceptsLive?: boolean | undefined;
   /** The progress at the start of the pass. If absent, the pass reports no progress. */
   readonly progress?: Progress;
 }

@@ -56,7 +56,7 @@ if (onOwnHost(t, import.meta.url, 2 * timeout)) {
   async function follow(t: Test, blocks: readonly CodeBlock[]): Promise<void> {
     for (const block of blocks) {
       // The test has no network, and its set-up has installed the package.
-      if (block.text === 'apt-get install -y restic') continue;
+      if (block.text === 'apt-get install -y restic rsync') continue;
       if (block.language !== 'console') {
         await run(scriptOf(block));
         continue;

@@ -51,6 +51,17 @@ await t.test('no copy is begun that would cross the eviction threshold for inode
   t.match(await viewOf(rig, idle), { consistency: 'Instant' }, 'it fits without that threshold');
 });
 
+await t.test('a clone on ext4 reads the files of one moment', async (t) => {
+  const rig = { ...backupOn(t, 'ext4'), type: 'Clone' };
+  sh('echo before >table', rig.path);
+  await startPod(t, rig);
+  const writeAndRead = (mount) => {
+    sh('echo after >table', rig.path);
+    return inView(mount, 'cat table');
+  };
+  t.match(await viewOf(rig, writeAndRead), { consistency: 'Instant', value: /^before/ });
+});
+
 await t.test('a restore may use the space that no eviction threshold of its disk keeps', async (t) => {
   const rig = backupOn(t, 'ext4');
   const spareFor = async (type: string, signal: string) =>

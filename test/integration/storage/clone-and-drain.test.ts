@@ -38,7 +38,7 @@ await t.test('a clone has all files before its pod starts, and is a volume of it
   }
   t.equal(readFileSync(join(db.path, 'table'), 'utf8'), 'rows\n');
   await eventually('an event tells the consistency', async () =>
-    /has been cloned; consistency: (Live|Instant)/.test(await server.kubectl(['get', 'events'])),
+    /has been cloned; consistency: Instant/.test(await server.kubectl(['get', 'events'])),
   );
 });
 

@@ -23,7 +23,7 @@ export interface Rig {
   readonly cgroup: string;
   annotations?: Record<string, string>;
   isPrivileged?: boolean;
-  /** Of the operation. Only a backup copies the volume. */
+  /** Of the operation. Only a backup or a clone copies the volume. */
   type?: string;
   isRunning: boolean;
 }

@@ -280,6 +280,8 @@ await t.test('without snapshots the hooks are around the whole copy, however it 
     /no repository/,
   );
   t.equal(logOf(rig), 'pre post pre post');
+  const write = async () => void sh('sleep 0.05; echo row >>table', rig.path);
+  t.match(await viewOf(rig, write), { consistency: 'Live', notes: [/the hook does not stop the writes/] });
 
   rig.annotations = hooks('echo locked >&2; exit 3', 'echo post >log');
   const context = contextOf(rig);
@@ -335,18 +337,24 @@ await t.test('a disk that is full, or fills, has a live copy', async (t) => {
 await t.test('a clone tells how consistent it is, and its snapshot fills no disk', async (t) => {
   const rig = createRig(t, mountFileSystem(t, 'xfs', 300));
   await startPod(t, rig);
-  const clone = (options: string, onListing = () => {}) => {
+  const clone = (options: string, onListing = () => {}, acceptsLive = false) => {
     const context = contextOf(rig);
     const stream = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done(onListing()) });
     t.teardown(() => stream.destroy());
     stream.push(`${options}\n`);
-    return send({ ...context, stream, input: { kind: 'Live' }, operation: { ...context.operation, type: 'Clone' } });
+    return send({
+      ...context,
+      stream,
+      input: { kind: 'Live', acceptsLive },
+      operation: { ...context.operation, type: 'Clone' },
+    });
   };
   t.same(await clone(''), { notes: ['consistency: Instant'] });
   const { bavail, bsize } = fs.statfsSync(rig.path);
   const fill = () => void sh(`[ -e filler ] || fallocate -l ${bavail * bsize - 3 * 2 ** 20} filler`, rig.path);
   t.match(await clone('source rsync --server --sender -re.iLs . ./', fill), { interruption: /filled the disk/ });
-  t.match(await clone(''), { notes: ['consistency: Live', /its disk is nearly full/] });
+  await t.rejects(clone(''), /cannot be copied at one moment: .*its disk is nearly full/);
+  t.match(await clone('', undefined, true), { notes: ['consistency: Live', /its disk is nearly full/] });
 });
 
 const hierarchies = [

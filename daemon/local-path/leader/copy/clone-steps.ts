@@ -1,6 +1,7 @@
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
-import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
+import { consistencyOf } from '../../rules/backup-consistency.ts';
 import type { PassResult } from '../../rules/copy-pass.ts';
 import { blockingOperationOf, describeOperation, operationOf } from '../../rules/operation.ts';
 import { changeVolume, withOperation } from '../../rules/operation-writes.ts';
@@ -29,6 +30,14 @@ async function originalOf(context: StepContext): Promise<{ source: LocalPath; ge
   return { source, generation: generationOf(volume) };
 }
 
+/** Whether the claim to clone has asked for `Live` copies. */
+async function acceptsLive({ client, operation }: StepContext): Promise<boolean> {
+  const volume = await client.get(persistentvolumes, { name: operation.source.volume });
+  const { namespace = '', name = '', uid } = volume.spec.claimRef ?? {};
+  const claim = await unlessNotFound(client.get(persistentvolumeclaims, { namespace, name }));
+  return claim !== undefined && claim.metadata.uid === uid && consistencyOf(claim) === 'Live';
+}
+
 async function fill(context: StepContext): Promise<string | undefined> {
   const before = await originalOf(context);
   const { source } = before;
@@ -47,7 +56,7 @@ async function fill(context: StepContext): Promise<string | undefined> {
     if (job === 'send') ({ notes } = result as PassResult);
     return result;
   };
-  await copyVolume({ ...context, operation, runJob }, { isFinal: true });
+  await copyVolume({ ...context, operation, runJob }, { isFinal: true, acceptsLive: await acceptsLive(context) });
   // rsync tolerates files that vanish, so it would not notice that the source volume was deleted, moved or restored
   // during the copy.
   if (!equalJson(await originalOf(context), before)) throw new Error('the claim to clone has changed during the copy');

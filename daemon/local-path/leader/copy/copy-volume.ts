@@ -44,9 +44,12 @@ async function runPass(context: StepContext, input: CopyPass): Promise<PassResul
 /**
  * Copies the operation's source to the staging directory on its target, and resumes from what an earlier attempt has left there.
  * With `isFinal`, the copy is complete afterwards and can be installed. For a move, that requires that the source is already
- * fenced, so that no pod writes to it. A clone is read in one pass, from a point-in-time copy of the source if one can be made.
+ * fenced, so that no pod writes to it. A clone is read in one pass, from a point-in-time copy of the source.
  */
-export async function copyVolume(context: StepContext, { isFinal }: { readonly isFinal: boolean }): Promise<undefined> {
+export async function copyVolume(
+  context: StepContext,
+  { isFinal, acceptsLive }: { readonly isFinal: boolean } & Pick<CopyPass, 'acceptsLive'>,
+): Promise<undefined> {
   const { operation, runJob, signal } = context;
   const isLocal = operation.type === 'Convert';
   const ends: CopyEnds = {
@@ -54,7 +57,9 @@ export async function copyVolume(context: StepContext, { isFinal }: { readonly i
     surveySource: (input) => runJob(operation.source.node, 'survey-source', input) as Promise<CopySource>,
     surveyTarget: (size) => runJob(operation.target.node, 'survey-target', size),
     runPass: (pass) =>
-      isLocal ? (runJob(operation.target.node, 'copy-locally', pass) as Promise<PassResult>) : runPass(context, pass),
+      isLocal
+        ? (runJob(operation.target.node, 'copy-locally', pass) as Promise<PassResult>)
+        : runPass(context, { ...pass, ...(acceptsLive && { acceptsLive }) }),
     report: (progress) => context.report({ progress }),
   };
   if (!isFinal) await (isLocal ? copyLiveLocally(ends) : copyLive(ends));

@@ -82,7 +82,7 @@ export async function copyRest(ends: CopyEnds): Promise<void> {
   if (differs) await completePass(ends, { kind: 'Last', closes: true, isRepeated: true });
 }
 
-/** Copies the source in one pass, from a point-in-time copy if possible. The new files can be installed afterwards. */
+/** Copies the source in one pass, from a point-in-time copy. The new files can be installed afterwards. */
 export async function copyInOnePass(ends: CopyEnds): Promise<void> {
   await completePass(ends, { kind: 'Live', closes: true, comparesAll: true, ...(await checkEnds(ends)) });
 }

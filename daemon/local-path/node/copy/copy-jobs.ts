@@ -29,8 +29,8 @@ export const send = (context: JobContext): Promise<PassResult> =>
     const pass = context.input as CopyPass;
     if (pass.kind === 'Last') await requireFence(context);
     let isBegun = false;
-    const steady = operation.type === 'Clone';
-    const { consistency, notes } = await withReadOnlyMount(context, { steady }, ({ path, wrap, signal }) => {
+    const wanted = { steady: operation.type === 'Clone', acceptsLive: pass.acceptsLive };
+    const { consistency, notes } = await withReadOnlyMount(context, wanted, ({ path, wrap, signal }) => {
       // A stream cannot be reused for a second read of the volume, so the pass must be repeated.
       if (isBegun) throw new Interrupted('the snapshot of the volume would have filled the disk');
       isBegun = true;

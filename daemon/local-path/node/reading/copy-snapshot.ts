@@ -8,6 +8,7 @@ import { reserveIn } from '../copy/free-space.ts';
 import { listLive, listStopped } from '../copy/listing.ts';
 import { commonOptions, confined, run, scopes } from '../copy/receiver.ts';
 import { wrapped } from '../copy/sender.ts';
+import { requireRsync } from '../copy/source-facts.ts';
 import * as scripts from '../copy/staged-copy.ts';
 import { measureLocalPath } from '../disk/measure.ts';
 import type { JobContext } from '../jobs/job.ts';
@@ -112,6 +113,7 @@ export function copySnapshot(context: JobContext, { place, guard, timestamps }: 
   const { directory, scratch } = place;
   const needsChecksums = timestamps !== 'exact';
   const makeCopy = async (signal: AbortSignal): Promise<void> => {
+    requireRsync();
     const mountPath = mountPathOf(context.operation.source);
     if (!(await blocksLinks(wrapperFor({ directory }, mountPath), mountPath, signal)))
       throw new Error('a copy needs nosymfollow, and so Linux 5.10');

@@ -15,6 +15,7 @@
 import { randomBytes } from 'node:crypto';
 import { mountsBelow } from '../../../host/mount-table.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
+import { consistencyAnnotation } from '../../rules/backup-consistency.ts';
 import { generationOf, missingMessage } from '../../rules/volume.ts';
 import { timestampsAt } from '../copy/timestamps.ts';
 import { inspectVolume, whyMissing } from '../disk/identity.ts';
@@ -72,6 +73,18 @@ export interface ReadResult<T> {
 
 type Use<T> = (mount: ReadOnlyMount) => Promise<T>;
 type Reading<T> = Omit<ReadResult<T>, 'notes'>;
+type Options = PointInTimeOptions & Pick<ReadOptions, 'acceptsLive'>;
+
+const unquietHookNote = 'its files changed after the pre hook, so the hook does not stop the writes';
+
+/** A `Live` backup is better than none, and says what it is. But a pod would start on a torn clone as if it were whole. */
+function refuseTornClone({ operation }: JobContext, { notes, acceptsLive }: Options): void {
+  if (operation.type !== 'Clone' || acceptsLive) return;
+  const reason = notes.join('; ') || 'a pod has started or ended meanwhile';
+  throw new Error(
+    `the files of the claim to clone cannot be copied at one moment: ${reason}. Stop its pods, or annotate it with ${consistencyAnnotation}=Live to accept files of different times`,
+  );
+}
 
 /**
  * Refuses a clone if pods write to the volume and symbolic links cannot be blocked, because any user can read a clone.
@@ -138,7 +151,7 @@ const hasWriter = (users: readonly VolumeUser[]): boolean => users.some(({ mayWr
 
 async function readInPlace<T>(
   context: JobContext,
-  options: PointInTimeOptions,
+  options: Options,
   { users, isQuiesced, steady }: { users: readonly VolumeUser[]; isQuiesced: boolean; steady: boolean },
   use: Use<T>,
 ): Promise<Reading<T>> {
@@ -151,6 +164,8 @@ async function readInPlace<T>(
   if (mappedBefore.length > 0) await runBriefly(['sync', '-f', directory], { signal, timeoutMs: 3_600_000 });
   const quiet = hasWriter(users) ? 'Hooks' : 'Stopped';
   const expected = (!hasWriter(users) || isQuiesced) && !watch.hasSeenStart ? quiet : 'Live';
+  if (steady && expected === 'Live') refuseTornClone(context, options);
+
   const { value, backup, followsLinks } = await show(context, options, { source: { directory }, expected }, use);
   const after = await usersOf(context, context.operation.source);
   if (backup !== undefined) {
@@ -160,15 +175,17 @@ async function readInPlace<T>(
   }
   const hasHeld = !watch.hasSeenStart && containerIds(after) === containerIds(users);
   if (followsLinks && !hasHeld) refuseClone(context);
-  const checksWriters = steady && hasHeld && expected === 'Stopped' && timestamps !== 'delayed';
-  if (checksWriters && (await hasChangedSince(directory, fromMs, signal))) {
-    notes.push(outsideWriterNote);
-    return { value, consistency: 'Live' };
-  }
-  return { value, consistency: hasHeld ? expected : 'Live' };
+
+  // A hook may only write a dump, and let the database write on. So neither it nor the absence of pods is taken on trust.
+  const checksWriters = steady && hasHeld && expected !== 'Live' && timestamps !== 'delayed';
+  const hasChanged = checksWriters && (await hasChangedSince(directory, fromMs, signal));
+  if (hasChanged) notes.push(expected === 'Hooks' ? unquietHookNote : outsideWriterNote);
+  const consistency = hasHeld && !hasChanged ? expected : 'Live';
+  if (steady && consistency === 'Live') refuseTornClone(context, options);
+  return { value, consistency };
 }
 
-async function readSteadily<T>(context: JobContext, options: PointInTimeOptions, methods: Method[], use: Use<T>) {
+async function readSteadily<T>(context: JobContext, options: Options, methods: Method[], use: Use<T>) {
   const { place, record, notes } = options;
   const { directory } = place;
   const users = await usersOf(context, context.operation.source);
@@ -181,15 +198,15 @@ async function readSteadily<T>(context: JobContext, options: PointInTimeOptions,
 }
 
 /**
- * Returns the snapshot methods that may work, the best first. The last resort is a temporary copy by rsync. A clone
- * does not use it, because a clone is itself a copy. Nor does a volume outside a group that has its own file system and
- * a privileged pre hook, because the hook may freeze that file system.
+ * Returns the snapshot methods that may work, the best first. The last resort is a temporary copy by rsync. A volume
+ * outside a group does not use it if it has its own file system and a privileged pre hook, because the hook may freeze
+ * that file system.
  */
 async function methodsOf(context: JobContext, options: PointInTimeOptions, users: VolumeUser[], wanted: ReadOptions) {
   const { place } = options;
   const mayFsfreeze = users.some(({ pod }) => hookOf(pod, 'pre')?.isPrivileged);
   const isCopied =
-    context.operation.type === 'Backup' &&
+    ['Backup', 'Clone'].includes(context.operation.type) &&
     hasWriter(users) &&
     !wanted.acceptsLive &&
     !(mayFsfreeze && wanted.seat === undefined && (await hasOwnFileSystem(place, context.dataDir)));
@@ -203,12 +220,12 @@ async function methodsOf(context: JobContext, options: PointInTimeOptions, users
  * Reads a volume of a group by itself, after the group's joint snapshot has failed. The result counts as `Live`,
  * because it may not match the backups of the pods' other claims.
  */
-async function readApart<T>(context: JobContext, options: PointInTimeOptions, methods: Method[], use: Use<T>) {
+async function readApart<T>(context: JobContext, options: Options, methods: Method[], use: Use<T>) {
   const { value } = await readSteadily(context, options, methods, (mount) => use({ ...mount, expected: 'Live' }));
   return { value, consistency: 'Live' } as const;
 }
 
-async function readPrepared<T>(context: JobContext, options: PointInTimeOptions, wanted: ReadOptions, use: Use<T>) {
+async function readPrepared<T>(context: JobContext, options: Options, wanted: ReadOptions, use: Use<T>) {
   const { seat } = wanted;
   const users = await usersOf(context, context.operation.source);
   const methods = await preparePointInTimeCopy(options, await methodsOf(context, options, users, wanted));
@@ -228,7 +245,7 @@ async function readPrepared<T>(context: JobContext, options: PointInTimeOptions,
   return method === undefined ? readSteadily(context, options, [], use) : readSnapshot(context, options, method, use);
 }
 
-async function read<T>(context: JobContext, options: PointInTimeOptions, wanted: ReadOptions, use: Use<T>) {
+async function read<T>(context: JobContext, options: Options, wanted: ReadOptions, use: Use<T>) {
   try {
     return await readPrepared(context, options, wanted, use);
   } catch (error) {
@@ -273,7 +290,16 @@ export async function withReadOnlyMount<T>(
   const guard = new ScratchGuard(context, place.scratch);
   const record = UndoRecord.open(dataDir, name);
   const watch = kubelet.freezes.watch(source.path);
-  const options = { place, timestamps, guard, record, watch, notes, onThaw: wanted.onThaw };
+  const options = {
+    place,
+    timestamps,
+    guard,
+    record,
+    watch,
+    notes,
+    onThaw: wanted.onThaw,
+    acceptsLive: wanted.acceptsLive,
+  };
   try {
     const reading = steady
       ? await read(context, options, wanted, use)
