@@ -1,6 +1,6 @@
 import { own } from '../../lib/own-keys.ts';
 import { parseNanos } from '../duration.ts';
-import { type CronField, calendarSchedule, intervalSchedule, type Schedule } from './schedule.ts';
+import { type CronField, calendarSchedule, intervalSchedule, type Schedule, type SkippedTimes } from './schedule.ts';
 import { canonicalTimeZone } from './time-zone.ts';
 
 export class ScheduleError extends Error {
@@ -36,18 +36,21 @@ function fail(message: string): never {
  * those of robfig/cron v3, which Kubernetes uses. A `TZ=` prefix overrides `timeZone`; the default is the host's zone.
  * Throws `ScheduleError`.
  */
-export function parseSchedule(text: string, timeZone?: string): Schedule {
+export function parseSchedule(text: string, timeZone?: string, skipped: SkippedTimes = 'dropped'): Schedule {
   if (text === '') fail('empty spec string');
   const prefix = /^(?:CRON_)?TZ=([^ ]*) /.exec(text);
-  if (prefix === null) return parseExpression(text, timeZone);
+  if (prefix === null) return parseExpression(text, timeZone, skipped);
   const zone = prefix[1] === 'Local' ? undefined : prefix[1] || 'UTC';
   if (zone !== undefined && canonicalTimeZone(zone) === undefined) {
     fail(`provided bad location ${zone}: unknown time zone ${zone}`);
   }
-  return parseExpression(text.slice(prefix[0].length).trim(), zone);
+  return parseExpression(text.slice(prefix[0].length).trim(), zone, skipped);
 }
 
-function parseExpression(text: string, timeZone: string | undefined): Schedule {
+/** Parses the schedule of Balsa's backups or snapshots. Throws `ScheduleError`. */
+export const parseBackupSchedule = (text: string): Schedule => parseSchedule(text, undefined, 'postponed');
+
+function parseExpression(text: string, timeZone: string | undefined, skipped: SkippedTimes): Schedule {
   if (text.startsWith('@every ')) return parseInterval(text.slice('@every '.length));
   const expression = text.startsWith('@') ? (own(descriptors, text) ?? fail(`unrecognized descriptor: ${text}`)) : text;
   const parts = expression.match(/\S+/g) ?? [];
@@ -60,7 +63,7 @@ function parseExpression(text: string, timeZone: string | undefined): Schedule {
     month: parseField(month, { min: 1, max: 12, names: months }),
     weekday: parseField(weekday, { min: 0, max: 6, names: weekdays }),
   };
-  return calendarSchedule(fields, timeZone);
+  return calendarSchedule(fields, timeZone, skipped);
 }
 
 function parseInterval(duration: string): Schedule {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { parseSchedule, ScheduleError } from './parse-schedule.ts';
+import { parseBackupSchedule, parseSchedule, ScheduleError } from './parse-schedule.ts';
 import { formatTimeIn } from './time-zone.ts';
 
 /** Written by test/rigs/differential/cron/record.go. */
@@ -49,5 +49,19 @@ t.test('a DST change at midnight or by half an hour, where robfig/cron can go wr
     ['0 12 * * sun', 'America/Santiago', '2024-09-07T20:00:00Z', '2024-09-08T12:00:00-03:00'],
   ]) {
     t.equal(formatTimeIn(zone, parseSchedule(text, zone).next(Date.parse(after), 0)), expected);
+  }
+});
+
+t.test("a backup's time that the clock change skips comes right after the change", async (t) => {
+  for (const [text, ...times] of [
+    ['TZ=Europe/Berlin 0 2 * * *', '2027-03-27T01:00Z', '2027-03-28T01:00Z', '2027-03-29T00:00Z'],
+    ['TZ=Europe/Berlin 30 2 * * 0', '2027-03-21T01:30Z', '2027-03-28T01:00Z', '2027-04-04T00:30Z'],
+    ['TZ=Europe/Berlin 30 1,3 * * *', '2027-03-28T00:30Z', '2027-03-28T01:30Z', '2027-03-28T23:30Z'],
+    ['TZ=America/Santiago @daily', '2027-09-04T04:00Z', '2027-09-05T04:00Z', '2027-09-06T03:00Z'],
+  ]) {
+    const schedule = parseBackupSchedule(text);
+    const [first, second, third] = times.map(Date.parse);
+    t.same([schedule.next(first, 0), schedule.next(second, 0)], [second, third], text);
+    t.same([schedule.latest(third - 1, 0), schedule.latest(second - 1, 0)], [second, first], text);
   }
 });

@@ -28,9 +28,20 @@ export function intervalSchedule(periodMs: number): Schedule {
   return { latest, next: (after, origin) => latest(after, origin) + periodMs };
 }
 
-/** Due whenever the zone's clocks show a matching minute: a time that DST skips does not come, and one that it repeats comes twice. */
-export function calendarSchedule(fields: CronFields, timeZone: string | undefined): Schedule {
+/**
+ * What becomes of a time that DST skips. A CronJob's is `dropped`, as in Kubernetes. A backup must not miss a night, so
+ * its time is `postponed` to the first minute after the change.
+ */
+export type SkippedTimes = 'dropped' | 'postponed';
+
+/** Due whenever the zone's clocks show a matching minute, so a time that DST repeats comes twice. */
+export function calendarSchedule(fields: CronFields, timeZone: string | undefined, skipped: SkippedTimes): Schedule {
   const offsetAt = (minute: number): number => offsetMinutes(timeZone, minute * minuteMs);
+  /** Whether the clocks have just been put forward, past a matching minute. */
+  const endsGapWithMatch = (minute: number, offset: number): boolean => {
+    const before = offsetAt(minute - 1);
+    return before < offset && (minutesToMatch(fields, minute + before, 1) ?? Infinity) < offset - before;
+  };
   const search = (start: number, direction: 1 | -1): number | undefined => {
     // Where the last step has kept the offset, the rest of its distance still holds.
     let known: { readonly offset: number; readonly distance: number } | undefined;
@@ -38,7 +49,7 @@ export function calendarSchedule(fields: CronFields, timeZone: string | undefine
       const offset = offsetAt(minute);
       const distance = known?.offset === offset ? known.distance : minutesToMatch(fields, minute + offset, direction);
       if (distance === undefined) break;
-      if (distance === 0) return minute * minuteMs;
+      if (distance === 0 || (skipped === 'postponed' && endsGapWithMatch(minute, offset))) return minute * minuteMs;
       // The distance is valid only as far as the offset is.
       let step = Math.min(distance, longestStepMinutes);
       while (step > 1 && offsetAt(minute + direction * step) !== offset) step = Math.ceil(step / 2);

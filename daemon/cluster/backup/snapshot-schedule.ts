@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { parseSchedule } from '../../apimachinery/cron/parse-schedule.ts';
+import { parseBackupSchedule } from '../../apimachinery/cron/parse-schedule.ts';
 import { intervalSchedule } from '../../apimachinery/cron/schedule.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -71,7 +71,7 @@ function hasRecentSnapshot(
   const createdAt = Date.parse(configMap?.metadata.creationTimestamp ?? '');
   const at = now().getTime();
   const isFromBefore = newest !== undefined && newest < createdAt && createdAt <= at;
-  const times = schedule.cron ? parseSchedule(schedule.cron) : intervalSchedule(schedule.everySeconds * 1000);
+  const times = schedule.cron ? parseBackupSchedule(schedule.cron) : intervalSchedule(schedule.everySeconds * 1000);
   return !isFromBefore && nextRunAt(newest, times, at) > at;
 }
 
