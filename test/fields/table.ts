@@ -415,7 +415,7 @@ const storageRows: readonly Row[] = [
       PersistentVolumeSpec: 'persistentVolumeReclaimPolicy',
     },
   ),
-  reported('local-path knows only `path`, `enforceSize` and `replicas`: the event `FieldIgnored`', binder, {
+  refused('local-path knows only `path`, `enforceSize` and `replicas`: the event `ProvisioningFailed`', binder, {
     StorageClass: 'parameters',
   }),
   reported(
@@ -425,7 +425,7 @@ const storageRows: readonly Row[] = [
       PersistentVolumeSpec: 'mountOptions',
     },
   ),
-  dropped('a `dataSourceRef` to another namespace is removed', fieldEffects, {
+  refused('a `dataSourceRef` to another namespace', fieldEffects, {
     PersistentVolumeClaimSpec: 'dataSourceRef',
   }),
   stored('for the sidecars of a CSI driver', {

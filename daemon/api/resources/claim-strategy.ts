@@ -6,14 +6,14 @@ import { setOrDelete } from './status-separation.ts';
 const snapshotGroup = 'snapshot.storage.k8s.io';
 
 /**
- * A new claim whose `dataSource` is neither a claim nor a snapshot is one without: other sources are only for
- * `dataSourceRef`, which older clients do not know.
+ * Kubernetes drops a `dataSourceRef` with a namespace, and a `dataSource` that is neither a claim nor a snapshot. A new
+ * claim keeps them here, and is refused if need be, because its pod would start on an empty volume. But the manifest of a
+ * claim that was stored without its source must still apply.
  */
-export function dropForeignDataSource({ spec }: PersistentVolumeClaim, old?: PersistentVolumeClaim): void {
-  // Sources in other namespaces are off in upstream too.
-  if (spec.dataSourceRef?.namespace && old?.spec.dataSourceRef === undefined) delete spec.dataSourceRef;
+export function dropForeignDataSource({ spec }: PersistentVolumeClaim, old: PersistentVolumeClaim): void {
+  if (spec.dataSourceRef?.namespace && old.spec.dataSourceRef === undefined) delete spec.dataSourceRef;
   const { dataSource, dataSourceRef } = spec;
-  if (dataSource === undefined || dataSourceRef !== undefined || old?.spec.dataSource !== undefined) return;
+  if (dataSource === undefined || dataSourceRef !== undefined || old.spec.dataSource !== undefined) return;
   if (!isClaimOrSnapshot(dataSource)) delete spec.dataSource;
 }
 
@@ -23,7 +23,10 @@ function isClaimOrSnapshot({ apiGroup, kind }: { apiGroup?: string | null; kind:
 
 /** `dataSource` and `dataSourceRef` say the same where both can. */
 export function normalizeDataSources(claim: PersistentVolumeClaim): void {
-  const { spec } = claim;
+  const { spec, metadata } = claim;
+  // The claim's own namespace is the default.
+  if (spec.dataSourceRef?.namespace && spec.dataSourceRef.namespace === metadata.namespace)
+    delete spec.dataSourceRef.namespace;
   const { dataSource, dataSourceRef } = spec;
   if (dataSource !== undefined && dataSourceRef === undefined) {
     spec.dataSourceRef = { ...dataSource };

@@ -113,7 +113,6 @@ export const coreRows: readonly ResourceDescriptor[] = [
     ...separateStatus({ initialStatus: () => ({ phase: 'Pending' }) }),
     prepareForCreate: (claim) => {
       claim.status = { phase: 'Pending' };
-      dropForeignDataSource(claim);
       normalizeDataSources(claim);
     },
     prepareForUpdate: (claim, old) => {

@@ -104,6 +104,16 @@ t.test('a claim grows only if its class has allowVolumeExpansion', async (t) => 
   }
 });
 
+t.test("a claim's source must be in its own namespace", async (t) => {
+  const withSourceIn = (namespace: string) => {
+    const dataSourceRef = { kind: 'PersistentVolumeClaim', name: 'a', namespace };
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } }, dataSourceRef };
+    return stored(`${core}/persistentvolumeclaims`, { spec });
+  };
+  await t.rejects(withSourceIn('other'), /another namespace is not supported/);
+  t.match(await withSourceIn('default'), { spec: { dataSource: { name: 'a' } } });
+});
+
 t.test('what upstream drops by default is dropped', async (t) => {
   const sources = [
     { clusterTrustBundle: { name: 'a', path: 'a' } },
@@ -111,9 +121,6 @@ t.test('what upstream drops by default is dropped', async (t) => {
   ];
   const pod = await stored(`${core}/pods`, { spec: { containers, volumes: [{ name: 'v', projected: { sources } }] } });
   t.same(pod.spec.volumes[0].projected.sources, [{}, {}]);
-  const dataSourceRef = { kind: 'PersistentVolumeClaim', name: 'a', namespace: 'other' };
-  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } }, dataSourceRef };
-  t.notOk((await stored(`${core}/persistentvolumeclaims`, { spec })).spec.dataSourceRef);
   const slice = { addressType: 'IPv4', endpoints: [{ addresses: ['10.0.0.1'], deprecatedTopology: { a: 'b' } }] };
   const { endpoints } = await stored('/apis/discovery.k8s.io/v1/namespaces/default/endpointslices', slice);
   t.notOk(endpoints[0].deprecatedTopology);

@@ -239,7 +239,15 @@ t.test('what the original refuses is refused in its words', (t) => {
       { spec: { controller: 'a.b/c', parameters: { kind: 'a/b', name: 'x' } } },
       `spec.parameters.kind: Invalid value: "a/b": may not contain '/'`,
     ],
-    ['persistentvolumeclaims', '', { spec: { ...claim, dataSource: { kind: 'Other', name: 'x' } } }],
+    [
+      'persistentvolumeclaims',
+      '',
+      { spec: { ...claim, dataSource: { kind: 'Other', name: 'x' } } },
+      ...['dataSource', 'dataSourceRef'].map(
+        (field) =>
+          `spec.${field}: Invalid value: "Other": must be 'PersistentVolumeClaim' when referencing the default apiGroup`,
+      ),
+    ],
   ] as [string, string, object, ...string[]][]) {
     t.same(create(resource, object, group), refusals, `${resource} ${JSON.stringify(object)}`);
   }

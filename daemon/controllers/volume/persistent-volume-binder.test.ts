@@ -326,16 +326,19 @@ t.test('local-path gives no empty directory to a claim that asks for something e
     client.seed(storageclasses, {
       metadata: { name: 'local' },
       provisioner: 'balsa.io/local-path',
-      parameters: { path: '/disk', quota: 'on' },
+      parameters: { path: '/disk' },
       mountOptions: ['noexec'],
     });
+    const mistyped = { metadata: { name: 'typo' }, provisioner: 'balsa.io/local-path', parameters: { replica: '2' } };
+    client.seed(storageclasses, mistyped);
+    client.seed(persistentvolumeclaims, placed('typo', { storageClassName: 'typo' }));
     for (const [name, value] of Object.entries(wishes))
       client.seed(persistentvolumeclaims, placed(name, { [name]: value }));
     client.seed(persistentvolumeclaims, placed('plain', {}));
   });
   const texts = (await cluster.eventTexts()).join('\n');
   for (const name of Object.keys(wishes)) t.match(texts, new RegExp(`ProvisioningFailed .* does not support ${name}:`));
-  t.match(texts, /FieldIgnored .*: quota of the class had no effect/);
+  t.match(texts, /ProvisioningFailed .* the class has replica: delete the class/);
   const [made, ...others] = await cluster.all(persistentvolumes);
   t.match(made?.spec, { claimRef: { name: 'plain' }, hostPath: { path: /^\/disk\// }, mountOptions: ['noexec'] });
   t.same(others, []);

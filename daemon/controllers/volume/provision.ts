@@ -14,6 +14,7 @@ import {
 import {
   asReplicated,
   chooseDirectory,
+  describeUnknownParameters,
   firstFillOf,
   localPathVolume,
   provisionerFor,
@@ -30,12 +31,10 @@ import {
   whyClusterCannotReplicate,
   whyReplicasAreRefused,
 } from '../../local-path/rules/replication/placement.ts';
-import { replicasParameter } from '../../local-path/rules/replication/record.ts';
 import { whyNodeHoldsNoCopy } from '../../local-path/rules/replication/report.ts';
-import { enforceSizeAnnotation, enforceSizeParameter, sizeOf } from '../../local-path/rules/size.ts';
+import { enforceSizeAnnotation, sizeOf } from '../../local-path/rules/size.ts';
 import {
   directoryOf,
-  directoryParameterOf,
   firstGeneration,
   identitiesAnnotation,
   localPathOf,
@@ -120,6 +119,13 @@ async function provisionLocalPath(
   const selected = claim.metadata.annotations?.[selectedNode];
   if (selected !== undefined && !allowsNode(storageClass, node))
     return reschedule(context, claim, `the selected node is not in the allowedTopologies of ${classOf(claim)}`);
+  // A mistyped parameter would give a volume on another disk, or without its second copy. But a class of Rancher's
+  // provisioner may have parameters such as `pathPattern`, which only name the directory.
+  const unknownParameters = describeUnknownParameters(storageClass);
+  if (unknownParameters !== undefined && storageClass.provisioner === localPathProvisioner) {
+    const message = `${unknownParameters}: delete the class, and create it again with those parameters only`;
+    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+  }
   const refusal = whyReplicasAreRefused(storageClass) ?? whySizeIsRefused(storageClass, node);
   if (refusal !== undefined)
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', refusal);
@@ -168,12 +174,8 @@ async function provisionLocalPath(
       const text = `The volume has the type hostPath, which backup agents skip: upgrade node ${node?.metadata.name} to get local ones`;
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
     }
-    const known = [directoryParameterOf(storageClass), enforceSizeParameter, replicasParameter];
-    const ignored = Object.keys(storageClass.parameters ?? {}).filter((name) => !known.includes(name));
-    if (ignored.length > 0) {
-      const text = `${localPathProvisioner} has only the parameters "${known.join('", "')}": ${ignored.join(', ')} of the class had no effect`;
-      context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
-    }
+    if (unknownParameters !== undefined)
+      context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', `${unknownParameters}, without effect`);
   } catch (error) {
     if (!isApiError(error, 'AlreadyExists')) throw error;
   }

@@ -78,6 +78,11 @@ const newer: readonly KnownDifference[] = [
 /** Balsa is meant to differ. */
 const meant: readonly KnownDifference[] = [
   {
+    why: "a new claim's data source is kept or refused, where upstream drops it",
+    title: /PersistentVolumeClaim#.*dataSource/,
+    line: any,
+  },
+  {
     why: 'who writes a status does not come to own what that path leaves alone',
     title: /^update\/status (ServiceCIDR|ResourceClaim)/,
     line: managers,

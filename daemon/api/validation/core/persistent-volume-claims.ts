@@ -12,6 +12,8 @@ type ClaimSpec = PersistentVolumeClaim['spec'];
 
 export function validatePersistentVolumeClaim({ spec }: PersistentVolumeClaim, errors: Errors): void {
   validateClaimSpec(spec, 'spec', errors);
+  if (spec.dataSourceRef?.namespace)
+    forbidden(errors, 'spec.dataSourceRef.namespace', 'a source in another namespace is not supported');
 }
 
 const classAnnotation = 'volume.beta.kubernetes.io/storage-class';
@@ -54,7 +56,7 @@ export function validatePersistentVolumeClaimUpdate(
   old: PersistentVolumeClaim,
   errors: Errors,
 ): void {
-  validatePersistentVolumeClaim(claim, errors);
+  validateClaimSpec(claim.spec, 'spec', errors);
   const allowed = specAfter(claim, old);
   if (!equalJson(claim.spec, allowed)) {
     const rule = 'except resources.requests and volumeAttributesClassName for bound claims';

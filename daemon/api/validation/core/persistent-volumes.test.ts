@@ -94,7 +94,13 @@ t.test('what a claim is filled from', (t) => {
   const snapshot = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 's' };
   const other = { kind: 'PersistentVolumeClaim', name: 'c' };
   t.same(create('persistentvolumeclaims', claim({ dataSource: snapshot })), []);
-  t.same(create('persistentvolumeclaims', claim({ dataSourceRef: { ...other, namespace: 'b' } })), []);
+  t.same(create('persistentvolumeclaims', claim({ dataSourceRef: { ...other, namespace: 'b' } })), [
+    'spec.dataSourceRef.namespace: Forbidden: a source in another namespace is not supported',
+  ]);
+  t.match(create('persistentvolumeclaims', claim({ dataSource: { kind: 'VolumeSnapshot', name: 's' } })), [
+    /spec.dataSource: .*must be 'PersistentVolumeClaim'/,
+    /spec.dataSourceRef: .*must be 'PersistentVolumeClaim'/,
+  ]);
   t.same(create('persistentvolumeclaims', claim({ dataSourceRef: { kind: 'Pod', name: '' } })), [
     'spec.dataSource.name: Required value',
     `spec.dataSource: Invalid value: "Pod": must be 'PersistentVolumeClaim' when referencing the default apiGroup`,
@@ -104,11 +110,8 @@ t.test('what a claim is filled from', (t) => {
   t.same(create('persistentvolumeclaims', claim({ dataSource: snapshot, dataSourceRef: other })), [
     'spec: Invalid value: {}: must match dataSourceRef',
   ]);
-  t.notOk(
-    'dataSourceRef' in
-      (created('persistentvolumeclaims', claim({ dataSourceRef: { ...other, namespace: 'b' } }))['spec'] as object),
-    'one in another namespace is dropped',
-  );
+  const backup = { apiGroup: 'balsa.io', kind: 'VolumeBackup', name: '0123abcd' };
+  t.match(created('persistentvolumeclaims', claim({ dataSource: backup })), { spec: { dataSourceRef: backup } });
   t.match(create('persistentvolumeclaims', claim({ volumeAttributesClassName: 'A' })), [
     /^spec.volumeAttributesClassName: Invalid value: "A": a lowercase RFC 1123 subdomain/,
   ]);

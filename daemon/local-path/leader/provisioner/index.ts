@@ -4,6 +4,7 @@ export { clonedClaimOf, firstFillOf } from './data-source.ts';
 export { expandLocalPath } from './expansion.ts';
 export {
   asReplicated,
+  describeUnknownParameters,
   localPathVolume,
   unsupportedByLocalPath,
   volumeTypeOf,

@@ -5,9 +5,15 @@ import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../../apimachinery/volume-match.ts';
 import { asFileBacked } from '../../rules/conversion.ts';
 import { backupNamedBy, runsVolumeJobs } from '../../rules/operation.ts';
-import { seededAt, withReplication } from '../../rules/replication/record.ts';
+import { replicasParameter, seededAt, withReplication } from '../../rules/replication/record.ts';
 import { enforceSizeParameter } from '../../rules/size.ts';
-import { localPathObject, localPathOf, type VolumeType } from '../../rules/volume.ts';
+import {
+  directoryParameterOf,
+  localPathObject,
+  localPathOf,
+  localPathProvisioner,
+  type VolumeType,
+} from '../../rules/volume.ts';
 import { clonedClaimOf } from './data-source.ts';
 
 /** Returns the field of the claim's spec that local-path volumes do not support, if it has one. */
@@ -17,6 +23,14 @@ export function unsupportedByLocalPath(claim: PersistentVolumeClaim): string | u
   const sources =
     (backupNamedBy(claim) ?? clonedClaimOf(claim)) === undefined ? (['dataSource', 'dataSourceRef'] as const) : [];
   return [...sources, ...(['selector', 'volumeAttributesClassName'] as const)].find((name) => spec[name]);
+}
+
+/** Names the parameters of a class that local-path volumes do not have, if there are any. */
+export function describeUnknownParameters(storageClass: StorageClass): string | undefined {
+  const known = [directoryParameterOf(storageClass), enforceSizeParameter, replicasParameter];
+  const unknown = Object.keys(storageClass.parameters ?? {}).filter((name) => !known.includes(name));
+  if (unknown.length === 0) return undefined;
+  return `${localPathProvisioner} has only the parameters "${known.join('", "')}", and the class has ${unknown.join(', ')}`;
 }
 
 /** Why the class's `enforceSize` cannot be honoured on the node; undefined if it can. */

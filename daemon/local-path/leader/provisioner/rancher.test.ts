@@ -51,7 +51,7 @@ const provisioner = (name: string, args: string[] = []) => ({
 t.test("Balsa serves the classes of Rancher's provisioner while that is not installed", async (t) => {
   const { cluster, claim, outcome, events } = await start(t);
   t.same(await claim('first', 'ssd'), [balsa, '/ssd']);
-  t.match(await events(), /FieldIgnored .*pathPattern of the class had no effect/);
+  t.match(await events(), /FieldIgnored .*the class has pathPattern, without effect/);
   await cluster.client.create(deployments, provisioner('chart', ['--provisioner-name', 'cluster.local/other']));
   t.same(await claim('second'), [balsa, '/default']);
   await cluster.client.create(deployments, provisioner('real'));
