@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { accessSync, constants } from 'node:fs';
 import { resolve } from 'node:path';
 
 const systemDirectories = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
@@ -8,6 +8,15 @@ export function programDirectories(path: string = process.env['PATH'] ?? ''): st
   return [...new Set([...path.split(':').filter((directory) => directory.startsWith('/')), ...systemDirectories])];
 }
 
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** `program` is a name or an absolute path. */
 export const isInstalled = (program: string): boolean =>
-  programDirectories().some((directory) => existsSync(resolve(directory, program)));
+  programDirectories().some((directory) => isExecutable(resolve(directory, program)));

@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, createServer } from 'node:net';
 import t from 'tap';
 import { findOption } from '../cluster-settings.ts';
@@ -123,4 +125,19 @@ t.test('a port that cannot be had', async (t) => {
   t.match(await agent('127.0.0.1', (server.address() as AddressInfo).port), /^--kubelet-port: port \d+ is in use/);
   t.match(await agent('203.0.113.77', 0), /^--bind-address: this host cannot listen on 203.0.113.77/);
   t.equal(await agent('127.0.0.1', 0), undefined);
+});
+
+t.test('backups need rsync on a node that runs pods', async (t) => {
+  const { restore } = t.capture(fs, 'accessSync', () => {
+    throw new Error('no such program');
+  });
+  syncBuiltinESMExports();
+  t.teardown(() => {
+    restore();
+    syncBuiltinESMExports();
+  });
+  const problems = (flags: string) => optionProblems(configOf(flags)).map(({ message }) => message);
+  t.match(problems(`--backup-config=${text}`), [/rsync is not installed/]);
+  t.strictSame(problems(`--backup-config=${text} --role=server`), []);
+  t.strictSame(problems(''), []);
 });
