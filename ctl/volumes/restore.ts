@@ -36,7 +36,7 @@ async function restoreWithPartners(clients: BackupClients, review: RestoreBackup
   const { namespace, claim, id } = review.backup!;
   const refusal = (reason: string): Error =>
     new Error(
-      `nothing was changed, because ${claim} was backed up together with other claims. ${reason}. To restore ${claim} alone, which can damage a database, add --no-group`,
+      `nothing was changed, because ${claim} was backed up together with other claims. With --no-group it is restored alone, which can damage a database. ${reason}`,
     );
   const request = { namespace, groupOf: claim, backup: id, force: flags.force ?? false };
   const group = await reviewGroup(clients.backups, request).catch((error: unknown) => {

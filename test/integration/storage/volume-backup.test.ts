@@ -144,6 +144,7 @@ await t.test('a restore goes into a new claim, or replaces the files', async (t)
 await t.test(
   'a copy that does not fit is a live one, which fails the command, unless the claim has its pods stopped',
   async (t) => {
+    const consistent = await volume('backup', 'db');
     const { bavail, bsize } = statfsSync(disk);
     execFileSync('fallocate', ['-l', String(Math.round(bavail * bsize * 0.6)), join(path, 'large')]);
     const warning = /a database may be damaged.*balsa.io\/backup-consistency=Stopped.*not enough free space/;
@@ -151,7 +152,7 @@ await t.test(
     const events = () => node.kubectl(['get', 'events', '--field-selector=reason=BackupInconsistent']);
     await eventually('the claim has an event', async () => warning.test(await events()));
     rmSync(join(path, 'large'));
-    const choice = new RegExp(`consistent backup, add --backup ${backup.id.slice(0, 8)}`);
+    const choice = new RegExp(`consistent backup, add --backup ${consistent.id.slice(0, 8)}`);
     t.match(await node.balsactl('volume', 'restore', 'db', '--yes'), { code: 1, stderr: choice });
     await eventually(
       'the node reports its room again',

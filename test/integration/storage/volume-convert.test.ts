@@ -89,7 +89,7 @@ await t.test('both claims are converted, also the one whose files exceed its req
 
 await t.test('they stay file-backed through a backup, a restore and a growth', async (t) => {
   t.match(await node.balsactlOutput('volume', 'backup', 'db'), /\(Instant\)/);
-  await node.balsactlOutput('volume', 'restore', 'log', '--yes');
+  await node.balsactlOutput('volume', 'restore', 'log', '--no-group', '--yes');
   await node.kubectl(['patch', 'pvc', 'log', '-p', '{"spec":{"resources":{"requests":{"storage":"100Mi"}}}}']);
   await eventually('the volume has grown', () => statfsSync(log).blocks * 4096 > 100 * 2 ** 20, 120_000);
   t.same([await backings(), namesIn('.balsa-images').length], [['Image', 'Image'], 2]);

@@ -352,7 +352,7 @@ await t.test('a clone tells how consistent it is, and its snapshot fills no disk
   t.same(await clone(''), { notes: ['consistency: Instant'] });
   const { bavail, bsize } = fs.statfsSync(rig.path);
   const fill = () => void sh(`[ -e filler ] || fallocate -l ${bavail * bsize - 3 * 2 ** 20} filler`, rig.path);
-  t.match(await clone('source rsync --server --sender -re.iLs . ./', fill), { interruption: /filled the disk/ });
+  t.match(await clone('source rsync --server --sender -re.iLs . ./', fill, true), { interruption: /filled the disk/ });
   await t.rejects(clone(''), /cannot be copied at one moment: .*its disk is nearly full/);
   t.match(await clone('', undefined, true), { notes: ['consistency: Live', /its disk is nearly full/] });
 });
