@@ -9,10 +9,10 @@ import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type {
+  ChangeSettingsResponse,
   ListSettingsResponse,
   ReceiverAnswer,
   SettingChange,
-  TestNotificationsResponse,
 } from '../../proto/generated/balsa/control/v1/settings.ts';
 import { call, withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
@@ -25,7 +25,7 @@ const silenceTimeoutMs = 15_000;
 const applyTimeoutMs = 90_000;
 
 const settingsComponents = /^(settings|applied-settings|options$|api$|join$)/;
-/** The leader opens a new repository at once, so `config set` can tell whether that works. */
+/** The leader opens a new repository at once. It may fail where the server that has tried the repository did not. */
 const repositoryComponents = /^volume-backups(\/repository)?$/;
 
 export const listOptions = (program: Command): Promise<ListSettingsResponse> =>
@@ -122,34 +122,20 @@ export function explainRefusedEdit(error: unknown, changes: readonly SettingChan
   return error;
 }
 
-/** Stores the changes, and resolves once the servers run with them. */
+/** Stores the changes, and resolves once the servers run with them. Unless forced, a server tries them first. */
 export async function changeSettings(
   program: Command,
   changes: SettingChange[],
-  onStored?: () => void,
-): Promise<Applied> {
-  await withSettings(program, (client) => call((done) => client.change({ changes }, done))).catch((error: unknown) => {
+  { force = false, onStored }: { readonly force?: boolean | undefined; readonly onStored?: () => void },
+): Promise<Applied & { readonly tests: readonly ReceiverAnswer[] }> {
+  const { answers: tests } = await withSettings(program, (client) =>
+    call<ChangeSettingsResponse>((done) => client.change({ changes, force }, done)),
+  ).catch((error: unknown) => {
     throw explainRefusedEdit(error, changes);
   });
   onStored?.();
   const flags = changes.flatMap(({ name }) => findOption(splitOperator(name).option) ?? []).map(flagOf);
   const setsBackups = changes.some(({ name }) => findOption(name)?.name === 'backupConfig');
-  return waitUntilApplied(program, [settingsComponents, ...(setsBackups ? [repositoryComponents] : [])], flags);
-}
-
-/** Has a server try the receivers, if one of the changes concerns them. */
-export async function testNotifications(
-  program: Command,
-  changes: readonly SettingChange[],
-): Promise<ReceiverAnswer[]> {
-  // Without a value, the format is the default one, which needs a test too.
-  const needsTest = ({ name, value }: SettingChange): boolean => {
-    const option = findOption(name)?.name;
-    return option === 'notifyFormat' || (Boolean(value) && (option === 'notifyUrl' || option === 'heartbeatUrl'));
-  };
-  if (!changes.some(needsTest)) return [];
-  const { answers } = await withSettings(program, (client) =>
-    call<TestNotificationsResponse>((done) => client.testNotifications({}, done)),
-  );
-  return answers;
+  const affected = [settingsComponents, ...(setsBackups ? [repositoryComponents] : [])];
+  return { ...(await waitUntilApplied(program, affected, flags)), tests };
 }

@@ -4,7 +4,7 @@ import { kebab } from '../../daemon/config/options.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import type { SettingChange } from '../../proto/generated/balsa/control/v1/settings.ts';
 import { readAssignments } from '../cluster/assignments.ts';
-import { changeSettings, listOptions, testNotifications } from '../cluster/settings.ts';
+import { changeSettings, listOptions } from '../cluster/settings.ts';
 import { settingLosses } from '../losses/options.ts';
 import { checkLosses, warnOfLosses } from '../losses/report.ts';
 import { formatColumns } from '../output/columns.ts';
@@ -12,7 +12,13 @@ import { type OutputFlags, outputOption, serialize, tell } from '../output/outpu
 import { escapeControls } from '../output/terminal.ts';
 
 const noBackupsYet =
-  'backup-config: nothing is backed up yet, because the repository has not opened. Balsa keeps trying, and balsactl status shows the result. If the file is wrong, correct it and set it again';
+  'the setting is stored, but nothing is backed up yet, because the leader cannot open the repository. Balsa keeps trying, and balsactl status shows the result. If the file is wrong, correct it and set it again';
+
+interface ChangeFlags extends OutputFlags {
+  readonly force?: boolean;
+}
+
+const forceHelp = 'store the settings without testing the services that they name, such as one that is not up yet';
 
 async function list(program: Command, flags: OutputFlags): Promise<void> {
   const reply = await listOptions(program);
@@ -34,24 +40,22 @@ async function get(program: Command, name: string, flags: OutputFlags): Promise<
   process.stdout.write(flags.output ? serialize(flags, option) : (option.text ?? `${option.value}\n`));
 }
 
-async function change(program: Command, changes: SettingChange[], flags: OutputFlags): Promise<void> {
+async function change(program: Command, changes: SettingChange[], flags: ChangeFlags): Promise<void> {
   const losses = await checkLosses(async () => settingLosses((await listOptions(program)).options, changes));
   // A refused change loses nothing. A stored one does, even if the servers then fail to apply it.
-  const { warnings, isRepositoryClosed } = await changeSettings(program, changes, () => warnOfLosses(losses));
+  const { warnings, isRepositoryClosed, tests } = await changeSettings(program, changes, {
+    force: flags.force,
+    onStored: () => warnOfLosses(losses),
+  });
   for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   const changed = [...new Set(changes.map(({ name }) => splitOperator(name).option))];
-  const tests = await testNotifications(program, changes);
   const lines = tests.map(({ option, answer }) => `\n${option}: test: ${escapeControls(answer)}`);
-  if (isRepositoryClosed) lines.push(`\n${noBackupsYet}`);
   tell(flags, `${changed.join(', ')}: changed for the cluster${lines.join('')}`, {
     changed,
     warnings,
     ...(tests.length > 0 && { tests }),
   });
-  if (tests.some(({ isAccepted }) => !isAccepted))
-    throw new Error(
-      'the setting is stored, but its test has failed: check the URL and notify-format, and set it again',
-    );
+  if (isRepositoryClosed && !flags.force) throw new Error(noBackupsYet);
 }
 
 /** `balsactl config [list] | get | set | unset`. */
@@ -72,13 +76,15 @@ export function addConfig(program: Command): void {
     .description(
       'change options of the cluster; the servers apply them one at a time. For a list, += adds entries, -= removes entries, and = replaces the list',
     )
+    .option('--force', forceHelp)
     .addOption(outputOption())
-    .action((words: string[], flags: OutputFlags) => change(program, readAssignments(words, warnOnStderr), flags));
+    .action((words: string[], flags: ChangeFlags) => change(program, readAssignments(words, warnOnStderr), flags));
   group
     .command('unset <option...>')
     .description('return options of the cluster to their defaults')
+    .option('--force', forceHelp)
     .addOption(outputOption())
-    .action((names: string[], flags: OutputFlags) =>
+    .action((names: string[], flags: ChangeFlags) =>
       change(
         program,
         names.map((name) => ({ name })),

@@ -1,11 +1,12 @@
 // The file of --backup-config. It holds credentials, so no error quotes it, except for its schedule.
 import { isAbsolute } from 'node:path';
 import { isMap, isNode, isScalar, LineCounter, parseAllDocuments } from 'yaml';
-import { parseSchedule } from '../apimachinery/cron/parse-schedule.ts';
+import { parseBackupSchedule } from '../apimachinery/cron/parse-schedule.ts';
 import { intervalSchedule, type Schedule } from '../apimachinery/cron/schedule.ts';
 import { parseNanos } from '../apimachinery/duration.ts';
 import { InputError, normalizeText, readTextFile } from '../apimachinery/text-file.ts';
 import { errorMessage } from '../lib/errors.ts';
+import { digestOf } from './cluster-settings.ts';
 import type { Config } from './options.ts';
 
 /** A restic repository with all that opens it, as plain JSON. */
@@ -57,6 +58,10 @@ const reservedVariable = /^RESTIC_(REPOSITORY|PASSWORD)(_|$)/;
 /** The location without the password that a URL may hold. */
 export const displayLocation = ({ location }: Pick<Repository, 'location'>): string =>
   location.replace(/(\/\/[^/:]*):.*@/s, '$1:***@');
+
+/** Tells locations apart, whatever their credentials. */
+export const locationDigestOf = (repository: Pick<Repository, 'location'>): string =>
+  digestOf(displayLocation(repository).replace(/^local:|\/+$/g, ''));
 
 /** A value of the file, with the means to refuse it. */
 class Field {
@@ -182,7 +187,7 @@ function readInlineFiles(fields: ReadonlyMap<string, Field>, location: string): 
 }
 
 function readSchedule(field: Field | undefined): Schedule {
-  if (field === undefined) return parseSchedule(defaultSchedule);
+  if (field === undefined) return parseBackupSchedule(defaultSchedule);
   const text = field.text().trim();
   const nanos = parseNanos(text.replace(/^@every +/, ''), { allowsDays: true });
   if (nanos !== undefined)
@@ -191,7 +196,7 @@ function readSchedule(field: Field | undefined): Schedule {
       : field.refuse('must be from 1s to 100000d');
   let schedule: Schedule;
   try {
-    schedule = parseSchedule(text);
+    schedule = parseBackupSchedule(text);
   } catch (error) {
     // A line that is indented by mistake continues this value, and may be a secret.
     const cause = text.split(/\s+/).length === 5 ? `: ${errorMessage(error)}` : '';

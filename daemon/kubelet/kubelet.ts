@@ -61,7 +61,7 @@ export interface KubeletOptions {
   readonly diskProblem?: () => string | undefined;
   /** Absent: no HTTPS server. */
   readonly serving?: ServingOptions;
-  readonly keptLogsRetentionMs?: number;
+  readonly keptLogsRetentionMs?: () => number;
   readonly administratorRoutes?: AdministratorRoutes | undefined;
   readonly openApiRelay?: OpenApiRelay;
   /** Absent: no image comes from other nodes. */

@@ -147,7 +147,7 @@ export async function kubeletOptions(
     podLogsDir: config.podLogsDir,
     privateNetnsDir: containerd?.privateNetnsDir,
     sharesShims: config.sharedShims,
-    keptLogsRetentionMs: config.historyRetention,
+    keptLogsRetentionMs: () => config.historyRetention,
     maxPods: config.maxPods,
     settings: kubeletSettings(config),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls,

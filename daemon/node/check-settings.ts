@@ -1,6 +1,6 @@
 import { parseAdmissionConfig } from '../api/admission/admission-config.ts';
 import { parseAuditPolicy } from '../api/audit/policy.ts';
-import { parseAuthenticationConfig } from '../api/authentication/authentication-config.ts';
+import { type AuthenticationConfig, parseAuthenticationConfig } from '../api/authentication/authentication-config.ts';
 import { staticTokens } from '../api/authentication/static-tokens.ts';
 import { parseAuthorizationConfig } from '../api/authorization/authorization-config.ts';
 import { parseEncryptionConfiguration } from '../api/encryption/configuration.ts';
@@ -12,23 +12,37 @@ import { describeConflict, profileConflict } from '../config/cis-profile.ts';
 import { type Config, ConfigError, validateConfig } from '../config/config.ts';
 import { accessOf } from './api-access.ts';
 
+/** Parses the file that an option names, if it names one. */
+export function parseFileOf<T>(
+  { config, texts }: Resolved,
+  name: keyof Config,
+  parse: (text: string, file: string) => T,
+): T | undefined {
+  const file = String(config[name]);
+  return file === '' ? undefined : parse(texts[name] ?? readTextFile(file), file);
+}
+
+export function authenticationConfigOf(settings: Resolved): AuthenticationConfig | undefined {
+  const { config } = settings;
+  const serviceAccountIssuer =
+    config.serviceAccountIssuer[0] ?? `https://kubernetes.default.svc.${config.clusterDomain}`;
+  return parseFileOf(settings, 'authenticationConfig', (text, file) =>
+    parseAuthenticationConfig(text, file, { serviceAccountIssuer, anonymousAuth: config.anonymousAuth }),
+  );
+}
+
 /** Throws what a server's start would throw with these settings, so that they are not stored. */
-export function checkSettings({ config, texts }: Resolved): void {
-  const parsed = <T>(name: keyof Config, parse: (text: string, file: string) => T): T | undefined => {
-    const file = String(config[name]);
-    return file === '' ? undefined : parse(texts[name] ?? readTextFile(file), file);
-  };
+export function checkSettings(settings: Resolved): void {
+  const { config } = settings;
+  const parsed = <T>(name: keyof Config, parse: (text: string, file: string) => T): T | undefined =>
+    parseFileOf(settings, name, parse);
   validateConfig(config);
   const conflict = profileConflict(config);
   if (conflict !== undefined) throw new ConfigError(conflict);
   const isCis = config.profile === 'cis';
   accessOf({ ...config, oidcCaFile: '' });
   parseMaxStoredBytes(config.maxStoredBytes);
-  const serviceAccountIssuer =
-    config.serviceAccountIssuer[0] ?? `https://kubernetes.default.svc.${config.clusterDomain}`;
-  parsed('authenticationConfig', (text, file) =>
-    parseAuthenticationConfig(text, file, { serviceAccountIssuer, anonymousAuth: config.anonymousAuth }),
-  );
+  authenticationConfigOf(settings);
   if (parsed('acmeCaFile', (text) => text.includes('-----BEGIN CERTIFICATE-----')) === false)
     throw new ConfigError(`--acme-ca-file: ${config.acmeCaFile} holds no PEM certificate`);
   parsed('backupConfig', parseBackupConfig);

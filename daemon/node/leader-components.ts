@@ -62,6 +62,13 @@ export const leaderComponents = {
     start: async (needs, context) => (await import('./server-backups.ts')).startVolumeBackups(needs, context),
     children: (backups: { statuses(): ComponentStatus[] }) => backups.statuses(),
   }),
+  'missing-backups': on('leader', {
+    part: 'controllers',
+    when: (config) => !backsUp(config),
+    needs: ['informers'],
+    start: fromServer(({ volumes }) => volumes.watchMissingBackups),
+    warning: (watch) => watch.warning(),
+  }),
   'node-loss': on('leader', {
     part: 'controllers',
     needs: ['certificates', 'api', 'leader', 'informers'],

@@ -118,7 +118,9 @@ export async function startApi(
     proxyClient: pki.leaves['front-proxy-client'],
     history: {
       directory: join(config.dataDir, 'history'),
-      retentionMs: config.historyRetention,
+      get retentionMs() {
+        return config.historyRetention;
+      },
       maxBytes: config.historyMaxBytes,
       encrypted: { store: running.store, keys: needs['secrets-encryption'] },
     },

@@ -1,7 +1,7 @@
 // Creates the backup gateway, through which nodes reach the backup repository. This module is loaded
 // only when the gateway gets its first request.
 import type { ApiClient } from '../client/api-client.ts';
-import { backupConfigOf } from '../config/backup-config.ts';
+import { backupConfigOf, locationDigestOf } from '../config/backup-config.ts';
 import type { Config } from '../config/config.ts';
 import type { Logger } from '../lib/logger.ts';
 import { grantOf } from '../local-path/rules/gateway-token.ts';
@@ -19,6 +19,9 @@ export function createBackupGateway(options: {
     const grant = await grantOf(client, secret(), token);
     const backups = grant && backupConfigOf(config);
     if (grant === undefined || backups === undefined) return undefined;
+    // A job that began before a change of the setting would write files with the old key into the new repository.
+    if (grant.location !== undefined && grant.location !== locationDigestOf(backups.repository)) return undefined;
+
     const writable = grant.step === 'BackUp' ? ['data', 'index', 'snapshots', 'locks'] : ['locks'];
     const repository = repositoryIn(backups.repository, grant.folder);
     return { node: grant.node, keyId: grant.keyId, repository, writable: backups.readOnly ? [] : writable };

@@ -21,6 +21,7 @@ import { hostOf, isWildcard } from '../lib/host-port.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import { version } from '../lib/version.ts';
 import { runCallersJob } from '../local-path/leader/index.ts';
+import { readState } from '../local-path/rules/backup-state.ts';
 import { live } from '../transport/tls/live.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import { auditOptionsOf } from './audit-options.ts';
@@ -134,6 +135,18 @@ export function startEarlyControl(
       if (dialerFor === undefined) throw apiError('ServiceUnavailable', 'this server is starting');
       const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
       return runCallersJob({ client, agent, dialerFor }, job, caller, signal).finally(() => agent.destroy());
+    },
+    async trySettings(settings, changed) {
+      const { clusterOf } = await import('../health/notifications/receiver.ts');
+      const { trySettings } = await import('./try-settings.ts');
+      const name = state.serverSettings?.clusterNameIn(settings.config) ?? config.nodeName;
+      return trySettings(settings, changed, {
+        cluster: clusterOf(needs.store.running.clusterId, name),
+        async readBackupState() {
+          if (state.removal === undefined) throw new Error('the API server is restarting');
+          return readState(state.removal.client);
+        },
+      });
     },
     async testNotifications(settings) {
       const { clusterOf, testReceivers } = await import('../health/notifications/receiver.ts');

@@ -1,14 +1,16 @@
+import { persistentvolumeclaims, persistentvolumes, pods } from '../apimachinery/types/resources.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { LivePki } from '../cluster/pki/live-pki.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import type { Config } from '../config/config.ts';
 import { systemClock } from '../lib/clock.ts';
+import type { ComponentProblem } from '../lib/components/component.ts';
 import {
   cloneSteps,
   convertSteps,
+  currentBackupSteps,
   importSteps,
   keepClaimRecords,
-  loadBackupSteps,
   moveSteps,
   nodeTrash,
   secondCopySteps,
@@ -16,6 +18,7 @@ import {
   VolumeOperationController,
 } from '../local-path/leader/index.ts';
 import type { StreamJobs } from '../local-path/rules/job.ts';
+import { missingBackupsWarning } from '../local-path/rules/missing-backups.ts';
 import { live } from '../transport/tls/live.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import { administrator } from './identities.ts';
@@ -43,16 +46,12 @@ export async function startVolumeOperations(
   context: NodeContext,
 ): Promise<void> {
   const { config, logger, onStop } = context;
-  const backupConfig = backupConfigOf(config);
-  const backups =
-    backupConfig &&
-    (await loadBackupSteps()).backupSteps({
-      ...backupConfig,
-      store: store.running,
-      dataDir: config.dataDir,
-      gateway: gatewayOf(pki, config),
-      isServer: async (node) => (await serverNamesOf(store)).includes(node),
-    });
+  const backups = currentBackupSteps(() => backupConfigOf(config), {
+    store: store.running,
+    dataDir: config.dataDir,
+    gateway: gatewayOf(pki, config),
+    isServer: async (node) => (await serverNamesOf(store)).includes(node),
+  });
   const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });
   const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
   onStop(() => agent.destroy());
@@ -81,4 +80,14 @@ export async function startVolumeOperations(
     logger,
   });
   return withInformers(controller, informers, context);
+}
+
+/** Reads the caches of the controllers, which start them. */
+export function watchMissingBackups({ informers }: NodeNeeds<'informers'>): {
+  warning(): ComponentProblem | undefined;
+} {
+  const volumes = informers.informer(persistentvolumes).lister;
+  const claims = informers.informer(persistentvolumeclaims).lister;
+  const allPods = informers.informer(pods).lister;
+  return { warning: () => missingBackupsWarning(volumes.list(), claims.list(), allPods.list()) };
 }

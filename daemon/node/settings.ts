@@ -3,6 +3,7 @@ import { ServerSettings } from '../cluster/settings/server-settings.ts';
 import { kebab } from '../config/options.ts';
 import { removeDisabledParts } from './disabled-parts.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
+import { rowsToRestartFor } from './setting-readers.ts';
 
 const inCertificates = ['tlsSan', 'apiAddress', 'clusterDomain', 'certificateLifetime'];
 
@@ -24,14 +25,14 @@ export async function followSettings(
 }
 
 /**
- * Every component that uses the settings depends on this one, so the settings change only while their users are
- * stopped. The store keeps running.
+ * Every component that uses the settings depends on this one, so a restart of this row applies any change. The store
+ * keeps running. A change that only a few rows read restarts just those, so that it breaks off no other work.
  */
 export async function applySettings(
   needs: NodeNeeds<'certificates' | 'secrets-encryption'>,
   context: NodeContext,
 ): Promise<void> {
-  const { settings, config, logger, restart, onStop } = context;
+  const { settings, config, logger, restart, restartOthers, onStop } = context;
   const changes = settings.changes();
   settings.apply();
   settings.restart = () => {
@@ -41,8 +42,18 @@ export async function applySettings(
     );
     restart();
   };
+  settings.applyInPlace = (options) => {
+    const rows = rowsToRestartFor(options, config, settings.wanted);
+    if (rows === undefined) return false;
+
+    logger.info({ options: options.map(kebab), rows }, "the cluster's settings have changed");
+    settings.apply();
+    restartOthers(rows);
+    return true;
+  };
   onStop(() => {
     settings.restart = undefined;
+    settings.applyInPlace = undefined;
   });
   if (config.role.includes('server')) {
     needs['secrets-encryption'].configure(config);

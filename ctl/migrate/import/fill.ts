@@ -84,9 +84,10 @@ export async function fillCluster(
 ): Promise<TypedObject[]> {
   const { program, flags, exported, target, notes } = run;
   // An interrupted run may have stored settings that the servers have not applied yet.
+  // They are stored untested, because an identity provider that they name may be among the workloads to import.
+  const store = () => changeSettings(program, changes, { force: true });
   if (changes.length > 0 || isResumed)
-    for (const warning of (await retrying(() => changeSettings(program, changes), status.FAILED_PRECONDITION)).warnings)
-      notes.add(warning);
+    for (const warning of (await retrying(store, status.FAILED_PRECONDITION)).warnings) notes.add(warning);
   for (const { name, value } of changes) notes.add("The cluster's settings were changed", `${name}=${value}`);
   await copyNodeSettings(target, run.survey, nodes, notes);
   const existing = await readExisting(run, moving);

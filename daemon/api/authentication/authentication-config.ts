@@ -2,10 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { errorMessage } from '../../lib/errors.ts';
 import { apiServerConfigVersions, type ConfigKind, checkKind, parseConfigFile } from '../config-files/config-file.ts';
 import { FieldError, oneOf, required, requireUnique } from '../config-files/shape.ts';
-import type { TokenSource } from './bearer-token.ts';
 import { type ClaimRules, claimRuleFields, identityMapper } from './claim-mappings.ts';
 import type { IdTokenIssuer } from './id-token.ts';
-import { idTokens } from './openid-connect.ts';
+import { type IdTokenSource, idTokens } from './openid-connect.ts';
 
 interface Issuer {
   readonly url?: string;
@@ -49,7 +48,7 @@ const signingAlgorithms = ['RS', 'PS', 'ES'].flatMap((family) => [256, 384, 512]
 
 /** The content of the file of `--authentication-config`. */
 export interface AuthenticationConfig {
-  readonly issuers: readonly TokenSource[];
+  readonly issuers: readonly IdTokenSource[];
   /** Whether a request for this path may be anonymous; undefined if the file leaves that to `--anonymous-auth`. */
   readonly allowsAnonymous: ((path: string) => boolean) | undefined;
 }

@@ -56,6 +56,11 @@ export class IdTokenVerifier {
     throw new Error('failed to verify signature: failed to verify id token signature');
   }
 
+  /** Rejects unless the issuer gives its keys. */
+  async probe(): Promise<void> {
+    await this.#fetch();
+  }
+
   #currentKeys(): Promise<JSONWebKeySet> {
     return this.#keys ?? this.#newerKeys();
   }

@@ -17,6 +17,11 @@ export interface OpenIdConnectOptions extends Omit<IdTokenIssuer, 'audiences'> {
   readonly requiredClaims: readonly string[];
 }
 
+export interface IdTokenSource extends TokenSource {
+  /** Rejects unless the issuer gives its keys. */
+  probe(): Promise<void>;
+}
+
 /** A client sends the same token with every request: it is not checked every time. */
 const knownMs = 10_000;
 
@@ -45,15 +50,16 @@ function identityOf(claims: JWTPayload, options: OpenIdConnectOptions): Identity
 }
 
 /** ID tokens of the issuer that the `--oidc-*` options describe. */
-export const openIdConnect = (options: OpenIdConnectOptions): TokenSource =>
+export const openIdConnect = (options: OpenIdConnectOptions): IdTokenSource =>
   idTokens({ ...options, audiences: [options.clientId] }, (claims) => identityOf(claims, options));
 
 /** ID tokens of an OpenID Connect issuer. `userOf` throws for claims that it refuses. */
-export function idTokens(issuer: IdTokenIssuer, userOf: (claims: JWTPayload) => Identity): TokenSource {
+export function idTokens(issuer: IdTokenIssuer, userOf: (claims: JWTPayload) => Identity): IdTokenSource {
   const verifier = new IdTokenVerifier(issuer);
   const known = new BoundedCache<{ readonly user: TokenUser; readonly until: number }>(cacheBytes.medium);
   return {
     name: 'oidc',
+    probe: () => verifier.probe(),
     async authenticate(token) {
       const found = known.get(token);
       if (found !== undefined && found.until > performance.now()) return found.user;

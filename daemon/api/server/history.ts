@@ -35,16 +35,27 @@ export async function startHistory(
   { options, logger, later, onStop }: ApiContext,
 ): Promise<History | undefined> {
   if (options.history === undefined) return undefined;
-  const { directory, retentionMs, encrypted } = options.history;
-  const maxBytes = parseMaxBytes(options.history.maxBytes);
-  if (retentionMs === 0) {
+  const { history } = options;
+  const { directory, encrypted } = history;
+  const maxBytes = parseMaxBytes(history.maxBytes);
+  if (history.retentionMs === 0) {
     await rm(directory, { recursive: true, force: true }).catch((err: unknown) =>
       logger.warn({ err }, 'cannot remove the history of objects'),
     );
     return undefined;
   }
   const store = encrypted?.store ?? options.store;
-  const recorder = new HistoryRecorder({ directory, retentionMs, maxBytes, store }, logger);
+  const recorder = new HistoryRecorder(
+    {
+      directory,
+      maxBytes,
+      store,
+      get retentionMs() {
+        return history.retentionMs;
+      },
+    },
+    logger,
+  );
   onStop(() => recorder.stop());
   await recorder.start();
   registry.objects.observer = recorder;

@@ -33,6 +33,7 @@ import {
 import {
   type ChangeSettingsRequest,
   type EndSilenceRequest,
+  type ReceiverAnswer,
   type RemovePluginRequest,
   SettingsService,
   type SilenceRequest,
@@ -64,7 +65,7 @@ import type { ServerRotation } from '../pki/rotation.ts';
 import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange.ts';
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
-import type { ServerSettings } from '../settings/server-settings.ts';
+import type { ServerSettings, SettingsTrial } from '../settings/server-settings.ts';
 import { addSilence, endSilence } from '../stored-silences.ts';
 import { NodeUpgrader } from '../upgrade/node-upgrader.ts';
 import { backupHandlers } from './backup-handlers.ts';
@@ -122,6 +123,8 @@ export interface ControlServerOptions {
   readonly ownReport: ReportRouting['ownReport'];
   readonly runVolumeJob: RunVolumeJob;
   readonly trashOfNodes: (client: ApiClient) => NodeTrash;
+  /** Tries the services that the `changed` options name. Throws ConfigError if one does not work. */
+  readonly trySettings: (...args: Parameters<SettingsTrial>) => Promise<ReceiverAnswer[]>;
   readonly testNotifications: (settings: ServerSettings) => Promise<TestNotificationsResponse>;
   /** Where nodes join, `<host>:<port>`. */
   readonly joinAddress: string;
@@ -322,10 +325,12 @@ function settingsHandlers(options: ControlServerOptions): Handlers<SettingsServi
     ),
     change: administrative(
       "change the cluster's settings",
-      async ({ changes }: ChangeSettingsRequest, { identity }) => {
-        await changeSettings(started(options.settings?.()), changes, identity.name);
+      async ({ changes, force }: ChangeSettingsRequest, { identity }) => {
+        const answers: ReceiverAnswer[] = [];
+        const tryOut: SettingsTrial = async (...args) => void answers.push(...(await options.trySettings(...args)));
+        await changeSettings(started(options.settings?.()), changes, identity.name, force ? undefined : tryOut);
         options.logger.info({ user: identity.name, options: changes.map(({ name }) => name) }, 'settings were changed');
-        return {};
+        return { answers };
       },
     ),
     silence: administrative('silence problems', async (request: SilenceRequest, { identity }) => {

@@ -20,7 +20,7 @@ import {
 import { type ListOperator, splitOperator, withEntries, withoutEntries } from '../../config/list-edits.ts';
 import { type Config, kebab } from '../../config/options.ts';
 import { ConfigError, parseOption } from '../../config/parse.ts';
-import type { ServerSettings } from '../settings/server-settings.ts';
+import type { ServerSettings, SettingsTrial } from '../settings/server-settings.ts';
 import { isMissingFile } from '../settings/server-values.ts';
 import { type Setting, type SettingsRecord, settle } from '../settings/settings-record.ts';
 
@@ -123,9 +123,10 @@ export async function changeSettings(
   settings: ServerSettings,
   changes: readonly SettingChange[],
   user: string,
+  tryOut?: SettingsTrial,
 ): Promise<void> {
   try {
-    await settings.change((stored) => readChanges(changes, stored, user));
+    await settings.change((stored) => readChanges(changes, stored, user), tryOut);
   } catch (error) {
     throw error instanceof ConfigError ? apiError('BadRequest', error.message) : error;
   }

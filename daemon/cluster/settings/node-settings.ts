@@ -51,6 +51,8 @@ export class NodeSettings {
   wanted: Config;
   /** Restarts the components that use the settings. Set while they run. */
   restart: (() => void) | undefined;
+  /** Applies changes of these options while the API server and the kubelet run on. Returns false if they need `restart`. */
+  applyInPlace: ((changes: readonly string[]) => boolean) | undefined;
   readonly #hasJoined: boolean;
   readonly #logger: Logger;
   #remembered: Remembered;
@@ -133,7 +135,8 @@ export class NodeSettings {
     this.remember(values);
     this.wanted = this.#fromMemory();
     if (this.changesNetwork) this.#logger.warn(networkAdvice);
-    if (this.changes().length > 0) this.restart?.();
+    const changes = this.changes();
+    if (changes.length > 0 && !this.applyInPlace?.(changes)) this.restart?.();
   }
 
   #applicable(): Config {

@@ -55,6 +55,9 @@ export interface ServerSettingsOptions {
   readonly logger: Logger;
 }
 
+/** Tries what the `changed` options name outside the cluster. Rejects with ConfigError if that does not work. */
+export type SettingsTrial = (settings: Resolved, changed: readonly string[]) => Promise<void>;
+
 /** This server's own options are at fault, so its start fails. */
 class OwnOptionsError extends ConfigError {}
 
@@ -78,7 +81,8 @@ export class ServerSettings {
   #resolved: Resolved | undefined;
   #problems = new Map<string, string>();
   #isServing = false;
-  #hasNewFile = false;
+  /** The options whose stored files have a content that the components have not read yet. */
+  readonly #newFiles = new Set<string>();
   /** The oldest of the cluster's servers: the record lists them in the order of their first reports. */
   #firstServer: string | undefined;
   /** The inputs of the last sync, if it left nothing to do but to poll files. A poll that finds the same ends early. */
@@ -157,8 +161,13 @@ export class ServerSettings {
    * Stores all of the changes that `changesTo` returns, or none; undefined is the default. If somebody else changes the
    * settings meanwhile, `changesTo` is called again with the new record.
    * Throws ConfigError if this server could not start with the result, or if it claims an address that is in use.
+   * `tryOut` is called once, before anything is stored, and may refuse the result too.
    */
-  async change(changesTo: (stored: SettingsRecord) => ReadonlyMap<string, Setting | undefined>): Promise<void> {
+  async change(
+    changesTo: (stored: SettingsRecord) => ReadonlyMap<string, Setting | undefined>,
+    tryOut?: SettingsTrial,
+  ): Promise<void> {
+    let trial: Promise<void> | undefined;
     for (;;) {
       const { record: stored, modRevision } = await this.read();
       if (stored === undefined) throw new ConfigError('no settings are stored yet: see balsactl status');
@@ -167,7 +176,10 @@ export class ServerSettings {
       for (const [name, setting] of changes) settle(record, name, setting);
       await this.#checkEdit(stored, record, ConfigError);
       await this.#refuseUnknownFormat(record, changes.get('notifyFormat')?.value);
-      refuseUnusable(this.#resolve(record, this.#values, ConfigError), [...changes.keys()]);
+      const resolved = this.#resolve(record, this.#values, ConfigError);
+      refuseUnusable(resolved, [...changes.keys()]);
+      trial ??= tryOut?.(resolved, [...changes.keys()]);
+      await trial;
       if (await this.#write(record, modRevision)) return this.#follower.sync();
     }
   }
@@ -334,7 +346,7 @@ export class ServerSettings {
       copies[name] = copy;
       if (existsSync(copy) && readFileSync(copy, 'utf8') === text) continue;
       writeSecretFile(copy, text);
-      if (!reloads && node.restart !== undefined) this.#hasNewFile = true;
+      if (!reloads && node.restart !== undefined) this.#newFiles.add(name);
     }
     node.wanted = { ...resolved.config, ...copies } as Config;
     this.#resolved = resolved;
@@ -343,12 +355,21 @@ export class ServerSettings {
   /** Returns the server that this one waits for. */
   async #restartInTurn(): Promise<string | undefined> {
     const { node } = this.#options;
-    const isDue = node.restart !== undefined && (this.#hasNewFile || node.changes().length > 0);
+    const changes = [...new Set([...node.changes(), ...this.#newFiles])];
+    // Such a change takes no API server down, so the servers need not take turns.
+    const isApplied = changes.length > 0 && node.applyInPlace?.(changes) === true;
+    if (isApplied) {
+      this.#newFiles.clear();
+      // The next sync removes the copy of a secret file that is no longer in use.
+      this.#follower.request();
+    }
+
+    const isDue = node.restart !== undefined && changes.length > 0 && !isApplied;
     if (!isDue && !this.#lock.isHeld) return undefined;
     const holder = await this.#lock.hold(node.own.nodeName);
     if (!isDue) return undefined;
     if (holder !== undefined && this.#isServing) return holder;
-    this.#hasNewFile = false;
+    this.#newFiles.clear();
     this.#isServing = false;
     node.restart?.();
     return undefined;

@@ -51,6 +51,14 @@ export const kinds: Readonly<Record<string, Kind>> = {
     next: { advice: "install HAProxy 3.1 or newer on every node, or use Balsa's archive, which has it" },
     isClusterWide: true,
   },
+  NoBackups: {
+    summary: () => 'Some volumes have no backup',
+    next: {
+      advice:
+        'set up backups with the setting backup-config, or annotate claims that need none with balsa.io/backup=false',
+    },
+    isClusterWide: true,
+  },
   LiveCopy: { summary: () => 'A backup may be inconsistent' },
 };
 

@@ -81,10 +81,13 @@ const imageVolumesFor = (
     ? createRuntimeImageVolumes({ ...options, runtimeName })
     : createImageVolumes({ ...options, store });
 
-const keptLogsOf = (
-  { keptLogsRetentionMs: retentionMs }: KubeletComponentContext['options'],
-  { root }: KubeletPaths,
-) => (retentionMs === undefined ? undefined : { directory: keptLogsDirectory(root), retentionMs });
+const keptLogsOf = ({ keptLogsRetentionMs }: KubeletComponentContext['options'], { root }: KubeletPaths) =>
+  keptLogsRetentionMs && {
+    directory: keptLogsDirectory(root),
+    get retentionMs() {
+      return keptLogsRetentionMs();
+    },
+  };
 
 const pathsOf = (options: KubeletComponentContext['options']): KubeletPaths => ({
   root: join(options.dataDir, 'kubelet'),

@@ -17,6 +17,8 @@ export interface ComponentContext<Parts> {
   onStop(stop: () => unknown): void;
   /** Restarts this component and those that need it. */
   restart(): void;
+  /** Restarts these components and those that need them, and starts those that have become enabled. */
+  restartOthers(names: readonly string[]): void;
   /** Has the manager look at `enabled` of every component again. */
   reconcile(): void;
   /** For parts that refer to each other: returns a getter for one further down the table. It throws before that one has started. */

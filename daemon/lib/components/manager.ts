@@ -216,6 +216,10 @@ export class ComponentManager<Parts, Env> {
       restart: () => {
         if (!instance.signal.aborted) void this.#stopRows(this.#withDependents([row]));
       },
+      restartOthers: (names) => {
+        const rows = this.#rows.filter((other) => names.includes(other.name));
+        if (!instance.signal.aborted) void this.#stopRows(this.#withDependents(rows));
+      },
       reconcile: () => this.#reconcile(),
       later: (other) => () => this.get(other),
     };

@@ -1,4 +1,5 @@
 // What a server uses to run the operations on volumes, and the controller of replicated volumes.
+export { currentBackupSteps } from './backups/current-backup-steps.ts';
 export { cloneSteps } from './copy/clone-steps.ts';
 export { convertSteps } from './copy/convert-steps.ts';
 export { importSteps } from './copy/import-steps.ts';
@@ -11,7 +12,3 @@ export { replicateOnDemand } from './replication/on-demand.ts';
 export { keepClaimRecords } from './trash/claim-records.ts';
 export { nodeTrash } from './trash/node-trash.ts';
 export { trashSteps } from './trash/restore-steps.ts';
-
-// Only a leader with `--backup-config` loads the steps of backups and restores.
-export const loadBackupSteps = (): Promise<typeof import('./backups/backup-steps.ts')> =>
-  import('./backups/backup-steps.ts');

@@ -17,6 +17,8 @@ export interface GatewayGrant {
   readonly keyId: string;
   /** Only for the backup of an entry of the trash, which has no operation that could end the grant. */
   readonly expiresAt?: number;
+  /** `locationDigestOf` the main repository. compat(0.6.0): A leader of that release leaves it out. */
+  readonly location?: string;
 }
 
 const signatureOf = (secret: string, payload: string): string =>

@@ -45,6 +45,7 @@ const leftOut = [
   'certificate-changes',
   'cluster-defaults',
   'server-labels',
+  'missing-backups',
   'node-loss',
   'leader-suspicions',
   'unserved-ingresses',

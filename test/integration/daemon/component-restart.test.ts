@@ -79,7 +79,7 @@ await t.test('a component that throws in a listener is restarted, and the rest g
 
   await t.test('stalled clients hold up neither a change of settings nor the shutdown', async (t) => {
     await stallClients(t, node);
-    const { code, stderr } = await node.balsactl('config', 'set', 'history-retention=48h');
+    const { code, stderr } = await node.balsactl('config', 'set', 'request-timeout=50s');
     t.strictSame({ code, stderr }, { code: 0, stderr: '' });
     await eventually('all components run', async () => (await components()).every(({ state }) => state === 'running'));
     await stallClients(t, node);

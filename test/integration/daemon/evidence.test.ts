@@ -156,7 +156,7 @@ await t.test('a silenced problem is listed, and does not set the exit code', asy
 await t.test('setting a receiver tests it, and its URL stays secret', async (t) => {
   t.match(await said('config', 'set', 'notify-url=ntfy.sh/s3cr3t'), /^(?!.*s3cr3t).*begins with https/s);
   const wrong = await server.balsactl('config', 'set', `notify-url=${receiver.url}/absent/s3cr3t`);
-  t.match(wrong, { code: 1, stdout: /answered 404 Not Found/ });
+  t.match(wrong, { code: 1, stderr: /nothing was changed.*answered 404 Not Found/ });
 
   const byMail = await said(
     'config',

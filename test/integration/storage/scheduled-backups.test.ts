@@ -34,24 +34,32 @@ async function beginRound() {
   await node.kubectl(['annotate', '--overwrite', 'pvc', 'data', `test=${state.round}`]);
 }
 
-t.test('config set says that a repository does not open', async (t) => {
+t.test('config set refuses a repository that does not open', async (t) => {
   await node.start();
   // No directory can be created below a file.
   writeFileSync(file, `repository: ${file}/repository\npassword: ${repository.password}\n`);
   t.match(await node.balsactl('config', 'set', `backup-config=${file}`), {
-    stdout: /nothing is backed up yet/,
-    stderr: /^warning: .*backup.yaml\/repository/,
+    code: 1,
+    stderr: /nothing was changed.*backup.yaml\/repository/,
   });
+  t.equal(await node.balsactlOutput('config', 'get', 'backup-config'), '\n');
 });
 
 t.test('one setting backs up a volume and the cluster, and shows no secret', async (t) => {
   await node.apply(claim('data'), deploymentWithClaim('data'));
   await inVolume(node, 'data', 'echo first > file');
+  const warning = /Some volumes have no backup.*default\/data/s;
+  await until('status warns', async () => warning.test((await node.balsactl('status')).stdout));
+  // This session ends when the setting is in use, or with an error if the API server or the kubelet restarts.
+  const session = node.tryKubectl(['exec', 'deploy/data', '--', 'sh', '-c', 'until rm /data/set; do sleep 0.2; done']);
   writeFileSync(file, `repository: ${repository.location}\npassword: ${repository.password}\nschedule: 1d\nkeep: 1\n`);
   t.match(await node.balsactl('config', 'set', `backup-config=${file}`), {
     code: 0,
     stdout: /changed for the cluster\n?$/,
   });
+  await inVolume(node, 'data', 'touch set');
+  t.match(await session, { code: 0 }, 'the setting has broken off no exec session');
+  t.notMatch((await node.balsactl('status')).stdout, warning);
   const state = await until('the restore test has ended', async () => {
     const state = await readState();
     return state.restore !== undefined && state;

@@ -1,6 +1,6 @@
 // Backs up and restores a volume on an agent, which gets neither the main repository's password nor the storage's credentials.
 
-import type { Repository } from '../../../config/backup-config.ts';
+import { locationDigestOf, type Repository } from '../../../config/backup-config.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { FairMutex } from '../../../lib/mutex.ts';
 import { placeAfter } from '../../../restic/backup-order.ts';
@@ -77,15 +77,16 @@ async function checkStorage(options: AgentBackupOptions, { signal }: BackupConte
  * node may get the storage's credentials instead.
  */
 function inputFor(
-  { gateway, trustAgents }: AgentBackupOptions,
+  { gateway, trustAgents, repository: main }: AgentBackupOptions,
   { operation }: BackupContext,
   key: NodeKey,
 ): RepositoryInput {
   const { repository, folder, keyId } = key;
   if (bypassesGateway({ repository, trustAgents })) return { repository };
   const { id, step, target } = operation;
+  const location = locationDigestOf(main);
   const expiry = isTrashId(id) && { expiresAt: Date.now() + trashTokenMs };
-  const grant = { node: target.node, volume: target.volume, operation: id, step, folder, keyId, ...expiry };
+  const grant = { node: target.node, volume: target.volume, operation: id, step, folder, keyId, location, ...expiry };
   return {
     isBehindGateway: true,
     repository: {

@@ -17,8 +17,7 @@ import type { SecretInput } from '../../rules/job.ts';
 import { fillsNewVolume, forceRestoreAnnotation } from '../../rules/operation.ts';
 import { changeVolume } from '../../rules/operation-writes.ts';
 import { StepFailed } from '../operations/node-jobs.ts';
-import type { StepContext, StepResult } from '../operations/step-context.ts';
-import type { DataSteps } from '../operations/steps.ts';
+import type { StepAction, StepContext, StepResult } from '../operations/step-context.ts';
 import { stopPodsForBackup } from '../operations/stop-pods.ts';
 import { type AgentBackupOptions, prepareAgentBackup, restoreOnAgent } from './agent-backups.ts';
 import { afterBackup, beforeRestore, contentWarnings, hasFilesInImageVolume } from './backup-contents.ts';
@@ -184,11 +183,7 @@ async function fill(options: BackupStepOptions, context: StepContext): Promise<s
 const failAfterRestic = (error: unknown): Promise<never> =>
   Promise.reject(error instanceof ResticError ? new StepFailed(error.message) : error);
 
-export const backupSteps = (options: BackupStepOptions): DataSteps => ({
-  'Backup/BackUp': (context) => backUp(options, context).catch(failAfterRestic),
-  // Undoing a backup only stops restic, so errors are ignored. An unreachable node stops restic by itself, and waiting
-  // for that node would block a restore of the volume.
-  'Backup/Undo': async ({ runJob, operation }) =>
-    void (await Promise.allSettled([runJob(operation.target.node, 'undo')])),
-  'Restore/Fill': (context) => fill(options, context).catch(failAfterRestic),
+export const backupSteps = (options: BackupStepOptions): Record<'backUp' | 'fill', StepAction> => ({
+  backUp: (context) => backUp(options, context).catch(failAfterRestic),
+  fill: (context) => fill(options, context).catch(failAfterRestic),
 });

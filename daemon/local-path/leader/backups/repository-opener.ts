@@ -1,7 +1,6 @@
 // Finds out whether the repository opens, and creates it at a location that has never had one.
 
-import { displayLocation } from '../../../config/backup-config.ts';
-import { digestOf } from '../../../config/cluster-settings.ts';
+import { displayLocation, locationDigestOf, type Repository } from '../../../config/backup-config.ts';
 import { failureOf, type Report } from '../../../lib/components/component.ts';
 import { isResticError, ResticError } from '../../../restic/errors.ts';
 import { type BackupState, changeState, deleteStateCommand, readState, withNewRun } from '../../rules/backup-state.ts';
@@ -19,6 +18,15 @@ function reportOf(error: unknown): Report {
   if (isResticError(error, 'NoRepository') || isResticError(error, 'WrongPassword')) return error.message;
   const failure = isResticError(error, 'Unreachable') ? 'cannot be reached' : 'cannot be opened';
   return failureOf(`the restic repository ${failure}`, error);
+}
+
+/** Throws if the cluster has had a repository at this location, which an empty one must not hide. */
+export function requireNewLocation(repository: Repository, { locations }: Pick<BackupState, 'locations'>): void {
+  if (!locations?.includes(locationDigestOf(repository))) return;
+  throw new ResticError(
+    'NoRepository',
+    `the restic repository at ${displayLocation(repository)} is gone: bring it back, or mount it on this server. If it is lost, start an empty repository with: ${deleteStateCommand}`,
+  );
 }
 
 export class RepositoryOpener {
@@ -84,14 +92,10 @@ export class RepositoryOpener {
   async #open(signal: AbortSignal): Promise<void> {
     const { config, actions, client, clock, logger } = this.#options;
     const where = displayLocation(config.repository);
-    const location = digestOf(where.replace(/^local:|\/+$/g, ''));
+    const location = locationDigestOf(config.repository);
     const repository = await actions.readId(signal).catch(async (error: unknown) => {
       if (!isResticError(error, 'NoRepository')) throw error;
-      if ((await readState(client)).locations?.includes(location))
-        throw new ResticError(
-          'NoRepository',
-          `the restic repository at ${where} is gone: bring it back, or mount it on this server. If it is lost, start an empty repository with: ${deleteStateCommand}`,
-        );
+      requireNewLocation(config.repository, await readState(client));
       await actions.create(signal);
       logger.info({ location: where }, 'backup repository created');
       return actions.readId(signal);
