@@ -67,12 +67,12 @@ async function helmChartLosses(client: ControlClient, { metadata, spec }: HelmCh
 }
 
 function volumeLosses(_: ControlClient, volume: PersistentVolume): Loss[] {
-  const { metadata, spec, status } = volume;
+  const { spec, status } = volume;
   if (spec.persistentVolumeReclaimPolicy !== 'Delete') return [];
 
   const when =
     status?.phase === 'Bound' ? `, once its claim ${spec.claimRef?.namespace}/${spec.claimRef?.name} is gone` : '';
-  return [lossOfVolume(volume, `this deletes all data in the volume ${metadata.name}${when}`)];
+  return [lossOfVolume(volume, when)];
 }
 
 function podLosses(_: ControlClient, { metadata, spec }: Pod): string[] {

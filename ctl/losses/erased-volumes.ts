@@ -9,9 +9,13 @@ import { ifReadable, type Loss, permanent } from './report.ts';
 const hasNoTrash = (volume: PersistentVolume): boolean =>
   (volume.spec.csi ?? volume.metadata.annotations?.[provisionedBy]) !== undefined && localPathOf(volume) === undefined;
 
-/** `text` says that the volume's data is deleted. */
-export const lossOfVolume = (volume: PersistentVolume, text: string): Loss =>
-  hasNoTrash(volume) ? permanent(text) : text;
+/** Says what becomes of a deleted volume's data. `when` ends the sentence. */
+export function lossOfVolume(volume: PersistentVolume, when: string): Loss {
+  const { name } = volume.metadata;
+  if (localPathOf(volume) !== undefined) return `this moves the files of the volume ${name} to the trash${when}`;
+  const text = `this deletes all data in the volume ${name}${when}`;
+  return hasNoTrash(volume) ? permanent(text) : text;
+}
 
 /** `text` says what becomes of a deleted claim. A user who may not read its volume has only the claim to go by. */
 export async function lossOfClaim(client: ControlClient, claim: PersistentVolumeClaim, text: string): Promise<Loss> {
@@ -20,7 +24,7 @@ export async function lossOfClaim(client: ControlClient, claim: PersistentVolume
 
   const volume = await ifReadable(get<PersistentVolume>(client, { resource: 'persistentvolumes', name }));
   if (volume !== undefined)
-    return volume.spec.persistentVolumeReclaimPolicy === 'Delete' ? lossOfVolume(volume, text) : text;
+    return volume.spec.persistentVolumeReclaimPolicy === 'Delete' && hasNoTrash(volume) ? permanent(text) : text;
 
   const provisioner = claim.metadata.annotations?.[storageProvisioner] ?? '';
   return [localPathProvisioner, rancherProvisioner].includes(provisioner) ? text : permanent(text);

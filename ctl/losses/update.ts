@@ -36,8 +36,7 @@ async function scaledClaimLosses(client: ControlClient, before: Updated, after: 
 function reclaimLosses(before: Updated, after: Updated): Loss[] {
   const [was, becomes] = [before, after].map(({ spec }) => spec?.persistentVolumeReclaimPolicy);
   const isDeleted = was !== 'Delete' && becomes === 'Delete' && before.status?.phase === 'Released';
-  const text = `this deletes all data in the volume ${before.metadata?.name}, because its claim is gone`;
-  return isDeleted ? [lossOfVolume(before as PersistentVolume, text)] : [];
+  return isDeleted ? [lossOfVolume(before as PersistentVolume, ', because its claim is gone')] : [];
 }
 
 export async function updateLosses(client: ControlClient, before: Updated, after: Updated): Promise<Loss[]> {

@@ -18,7 +18,7 @@ import { hasCode, isNotFound, messageOf } from '../client/errors.ts';
 import { get } from '../objects/objects.ts';
 import { ageOf, newestOwn, shortIdOf } from '../volumes/backups.ts';
 import { describeStep, readOperation } from '../volumes/follow.ts';
-import { followRestore } from '../volumes/restore-outcome.ts';
+import { followRestore, moveToTrashNode } from '../volumes/restore-outcome.ts';
 import { callRestore, isDeleted } from '../volumes/restore-requests.ts';
 import { trashOf } from '../volumes/trash.ts';
 import type { UndoBackups } from './api.ts';
@@ -68,7 +68,9 @@ export function undoBackups(control: ControlClient): UndoBackups {
     untilFilled: (entry) => untilFilled(control, volumes, entry),
     async restoreInPlace({ namespace, claim, id }, isDryRun) {
       const request = { namespace, groupOf: claim, backup: id };
-      const { members } = await callRestore(client, { ...request, dryRun: true });
+      const review = await callRestore(client, { ...request, dryRun: true });
+      const { members } = review;
+      if (!isDryRun) await moveToTrashNode(volumes, review);
       const claimUids = members.map(({ claimUid }) => claimUid);
       const ordered = isDryRun ? [] : (await callRestore(client, { ...request, claimUids })).members;
       for (const member of ordered.filter((member) => !isDeleted(member))) {

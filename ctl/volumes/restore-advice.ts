@@ -52,6 +52,11 @@ export function sayHowToCopyPartners(review: RestoreBackupResponse): void {
   }
 }
 
+export function sayMove({ claimsToMove, backup }: RestoreBackupResponse): void {
+  if (claimsToMove.length > 0)
+    say(`First it moves ${claimsToMove.join(', ')} to ${backup!.node}, whose trash has the files.`);
+}
+
 export function sayWayBack(namespace: string, claim: string): void {
   say(
     `To take this back, find the replaced files with balsactl volume trash -n ${namespace}, and run: balsactl volume restore ${claim} -n ${namespace} --from-trash <entry>`,

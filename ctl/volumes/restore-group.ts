@@ -4,8 +4,8 @@ import { confirm } from '../../daemon/lib/confirm.ts';
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
-import { describe, describePods, say, sayWayBack, warnOfUnrestoredClaims } from './restore-advice.ts';
-import { followRestore, type RestoreOutcome } from './restore-outcome.ts';
+import { describe, describePods, say, sayMove, sayWayBack, warnOfUnrestoredClaims } from './restore-advice.ts';
+import { followRestore, moveToTrashNode, type RestoreOutcome } from './restore-outcome.ts';
 import { callRestore, isDeleted, recreateClaim } from './restore-requests.ts';
 
 interface GroupFlags extends OutputFlags {
@@ -20,6 +20,7 @@ function sayPlan(review: RestoreBackupResponse): void {
     say(`This ${verb} ${backup.namespace}/${backup.claim} with ${describe(backup)}.`);
   }
   if (review.pods.length > 0) say(`It stops ${describePods(review.pods)}.`);
+  sayMove(review);
   warnOfUnrestoredClaims(review);
 }
 
@@ -42,6 +43,7 @@ export async function restoreGroup(
   const { namespace, claim, id } = review.backup!;
   const claimUids = review.members.map(({ claimUid }) => claimUid);
   const request = { namespace, groupOf: claim, backup: id, force: flags.force ?? false, claimUids };
+  await moveToTrashNode(volumes, review, request.force);
   const { members } = await callRestore(backups, request);
 
   const outcomes: RestoreOutcome[] = [];

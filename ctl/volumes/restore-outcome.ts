@@ -1,5 +1,6 @@
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import type { MoveResponse, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { call } from '../client/call.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { follow } from './follow.ts';
 import { describe } from './restore-advice.ts';
@@ -9,6 +10,24 @@ export interface RestoreOutcome {
   readonly text: string;
   /** For `--output`. */
   readonly result: object;
+}
+
+/** Brings the claims of a reviewed restore to the node whose trash has their files. */
+export async function moveToTrashNode(
+  client: VolumesClient,
+  review: RestoreBackupResponse,
+  force = false,
+): Promise<void> {
+  if (review.claimsToMove.length === 0) return;
+
+  const { namespace, node } = review.backup!;
+  const claims = review.claimsToMove.map((claim) => ({ namespace, claim }));
+  const { operations } = await call<MoveResponse>((done) => client.move({ claims, node, force, dryRun: false }, done));
+  for (const operation of operations) {
+    const { claim, error } = await follow(client, operation);
+    if (error !== '')
+      throw new Error(`${namespace}/${claim} cannot move to ${node}, whose trash has the files: ${error}`);
+  }
 }
 
 /** Waits until the restore of one claim has ended. */

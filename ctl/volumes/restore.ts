@@ -11,11 +11,12 @@ import {
   say,
   sayAlternatives,
   sayHowToCopyPartners,
+  sayMove,
   sayWayBack,
   warnOfUnrestoredClaims,
 } from './restore-advice.ts';
 import { restoreGroup } from './restore-group.ts';
-import { followRestore } from './restore-outcome.ts';
+import { followRestore, moveToTrashNode } from './restore-outcome.ts';
 import { callRestore, isDeleted, reviewGroup } from './restore-requests.ts';
 
 export interface RestoreFlags extends OutputFlags {
@@ -72,6 +73,7 @@ export async function restore(clients: BackupClients, claim: string, flags: Rest
   else if (isOwnClaim && isOfGroup(review) && flags.group !== false) return restoreWithPartners(clients, review, flags);
   else warnOfUnrestoredClaims(review);
 
+  sayMove(review);
   if (asks) {
     const stop = review.pods.length === 0 ? '' : `, and stops ${describePods(review.pods)}`;
     say(`This replaces all files of ${namespace}/${claim} with ${describe(chosen)}${stop}.`);
@@ -80,6 +82,7 @@ export async function restore(clients: BackupClients, claim: string, flags: Rest
     request.backup = chosen.id;
   }
 
+  await moveToTrashNode(volumes, review, force);
   const { hasFailed, text, result } = await followRestore(volumes, await callRestore(backups, request), into || claim);
   if (hasFailed) throw new Error(text);
   tell(flags, text, result);

@@ -89,15 +89,19 @@ export async function chooseDeletedFiles(
   );
 }
 
-/** An entry comes back by a rename, so the claim must be on its node. */
-export function requireSameNode(
+/**
+ * An entry comes back by a rename, so its claim must be on the entry's node. Returns the claim if it is not, and throws
+ * unless the request is a dry run.
+ */
+export function claimsToMove(
   { id, node }: Pick<VisibleBackup, 'id' | 'node'>,
-  name: ClaimName,
+  { namespace, claim, dryRun }: ClaimName & { readonly dryRun?: boolean },
   local: LocalPath,
-): void {
-  if (!isTrashId(id) || node === local.node) return;
+): string[] {
+  if (!isTrashId(id) || node === local.node) return [];
+  if (dryRun) return [claim];
   throw apiError(
     'BadRequest',
-    `the files are in the trash of node ${node}, and the claim ${name.claim} is on ${local.node}. First run: balsactl volume move ${name.claim} -n ${name.namespace} --to ${node}`,
+    `the files are in the trash of node ${node}, and the claim ${claim} is on ${local.node}. First run: balsactl volume move ${claim} -n ${namespace} --to ${node}`,
   );
 }

@@ -21,7 +21,7 @@ import {
 } from '../rules/operation-writes.ts';
 import { type BackupServer, backupReply, type VisibleBackup, visibleBackups } from './backups.ts';
 import { chooseBackup } from './choose-backup.ts';
-import { requireSameNode } from './choose-trash.ts';
+import { claimsToMove } from './choose-trash.ts';
 import { type LocalClaim, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
 import { checkPods } from './restore-pods.ts';
@@ -50,7 +50,6 @@ async function memberFor(client: ApiClient, caller: Identity, backup: VolumeBack
   const found = await localClaim(client, caller, 'delete', backup, 'delete the claim, and repeat this command');
   if (found.claim.metadata.deletionTimestamp !== undefined)
     throw apiError('BadRequest', `the claim ${key.name} is being deleted: repeat this command when it is gone`);
-  requireSameNode(backup, backup, found.local);
   await requireReadyNode(client, found.local.node);
   return { ...found, backup };
 }
@@ -84,7 +83,7 @@ export async function requestGroupRestore(
   caller: Identity,
   backups: readonly VolumeBackup[],
   { namespace, force, dryRun, claimUids }: GroupRequest,
-): Promise<Pick<RestoreBackupResponse, 'members' | 'pods' | 'unrestoredClaims'>> {
+): Promise<Pick<RestoreBackupResponse, 'members' | 'pods' | 'unrestoredClaims' | 'claimsToMove'>> {
   const found = await Promise.all(backups.map((backup) => memberFor(client, caller, backup)));
   const uids = found.map((member) => member?.claim.metadata.uid ?? '');
   if (!dryRun && uids.join() !== claimUids.join())
@@ -95,6 +94,8 @@ export async function requestGroupRestore(
   if (existing.length > 0) await requireAllowed(client, caller, { verb: 'delete', resource: 'pods', namespace });
   const claims = backups.map(({ claim }) => claim);
   const affected = await checkPods(client, namespace, claims, force);
+
+  const toMove = existing.flatMap(({ backup, local }) => claimsToMove(backup, { ...backup, dryRun }, local));
 
   const group = existing.map(({ local }) => local.volume);
   const orders = new Map<Member, OperationSpec>();
@@ -111,7 +112,7 @@ export async function requestGroupRestore(
     const operation = member && ordered?.get(member);
     return { backup, claimUid: uids[index]!, operation: operation && replyFor(backup, operation) };
   });
-  return { ...affected, members };
+  return { ...affected, members, claimsToMove: toMove };
 }
 
 /** `backups` are the namespace's, newest first. */

@@ -42,7 +42,7 @@ import { sizeToRestore } from '../rules/size.ts';
 import { classDirectoryOf, isLocalPathClass, type LocalPath, localPathRootOf } from '../rules/volume.ts';
 import { type BackupServer, backupReply, isForeign, type VisibleBackup } from './backups.ts';
 import { chooseBackup } from './choose-backup.ts';
-import { requireSameNode } from './choose-trash.ts';
+import { claimsToMove } from './choose-trash.ts';
 import { type ClaimName, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { replyFor } from './operations.ts';
 import { restoreGroup } from './restore-group.ts';
@@ -91,12 +91,12 @@ export async function requestRestore(
   if (target.node !== local.node || target.path !== local.path)
     await requireAllowed(client, caller, { verb: 'update', resource: 'persistentvolumes', name: local.volume });
   const order: OperationSpec = { ...rest, type: 'Restore', backup: backup.id, orderedBy: caller.name };
-  requireSameNode(backup, request, target);
+  const toMove = claimsToMove(backup, request, target);
   operationFor(volume, order);
   await requireReadyNode(client, target.node);
   const affected = await checkPods(client, namespace, [claim], force);
   const operation = dryRun ? undefined : replyFor(request, await requestOperation(client, local.volume, order));
-  return { backup: backupReply(backup), operation, ...affected };
+  return { backup: backupReply(backup), operation, ...affected, claimsToMove: toMove };
 }
 
 /**

@@ -210,7 +210,7 @@ await t.test('a removed volume names its directory and its former claim', async 
   await cluster.waitFor('pv/pvc-old', ({ status }) => status?.phase === 'Released');
   t.match(
     (await balsactl('volume remove pvc-old --timeout=1s')).stderr,
-    `Warning: this deletes all data in ${path} on node-1, which belonged to the claim default/orders`,
+    `Warning: this moves the files in ${path} on node-1, which belonged to the claim default/orders, to the trash`,
   );
 });
 

@@ -100,6 +100,17 @@ await t.test('a new claim begins empty, and a restore without a repository gives
   t.equal(await inVolume(server, 'db', 'cat rows'), 'second\n');
 });
 
+await t.test('a claim that was created again on another node gets the old files by undo', async (t) => {
+  await server.apply(claim('wiki', { annotations: on(server) }), deploymentWithClaim('wiki'));
+  await inVolume(server, 'wiki', 'echo pages > rows');
+  await remove('wiki');
+  await server.apply(claim('wiki', { annotations: on(agent) }), deploymentWithClaim('wiki'));
+  await inVolume(server, 'wiki', 'true');
+
+  await balsactl('undo', 'pvc/wiki', '--yes');
+  t.equal(await inVolume(server, 'wiki', 'cat rows'), 'pages\n');
+});
+
 await t.test('an erased entry is gone with its image, and an undo without files creates nothing', async (t) => {
   const images = join(dirname((await volumeOf(server, 'db')).path), '.balsa-images');
   await remove('db');

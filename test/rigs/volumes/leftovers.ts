@@ -1,9 +1,10 @@
 // What must be gone once no operation is in flight. Each row returns what it finds.
-import { existsSync, readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { existsSync, lstatSync, readdirSync, readlinkSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
 import { enforcesSize } from '../../../daemon/local-path/rules/size.ts';
+import { trashName } from '../../../daemon/local-path/rules/trash.ts';
 import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { loopDevicesBelow, type Machine } from './machine.ts';
@@ -29,13 +30,21 @@ function beyond(volumes: readonly PersistentVolume[], paths: readonly string[]):
 }
 
 function onMachine({ node, volumesDirectory }: Machine, volumes: readonly PersistentVolume[]): string[] {
-  const paths = pathsIn(volumesDirectory);
+  const trash = pathsIn(join(volumesDirectory, trashName)).filter((path) => basename(path) !== 'hours');
+  const trashed = trash.flatMap(pathsIn).filter((path) => basename(path).startsWith('pvc-'));
+  const trashedImages = trashed.flatMap((path) =>
+    lstatSync(path).isSymbolicLink() ? readlinkSync(path).split('/')[1] : [],
+  );
+  const notTrashed = (directory: string) =>
+    pathsIn(directory).filter((path) => !trashedImages.includes(basename(path)));
+  const paths = pathsIn(volumesDirectory).filter((path) => basename(path) !== trashName);
   const hidden = paths.filter((path) => basename(path).startsWith('.'));
   const directories = paths.filter((path) => !hidden.includes(path));
   const images = loopDevicesBelow(node.directory).map(({ name, file }) => `${name} on ${file}`);
   return [
     ...beyond(volumes, directories),
-    ...hidden.flatMap((path) => beyond(perVolume.includes(basename(path)) ? volumes : [], pathsIn(path))),
+    ...hidden.flatMap((path) => beyond(perVolume.includes(basename(path)) ? volumes : [], notTrashed(path))),
+    ...trash.filter((entry) => !trashed.some((files) => dirname(files) === entry)),
     ...beyond(volumes.filter(enforcesSize), images),
     ...pathsIn(join(node.dataDir, 'kubelet')).filter((path) => basename(path).startsWith('fence-')),
   ];

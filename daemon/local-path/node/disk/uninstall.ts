@@ -3,6 +3,7 @@ import { isBelow, mountsBelow } from '../../../host/mount-table.ts';
 import { ifMissing } from '../../../lib/errors.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import { stagingName } from '../../rules/operation.ts';
+import { trashName } from '../../rules/trash.ts';
 import { parseDirectoryName } from '../../rules/volume.ts';
 import { snapshotsName } from '../reading/paths.ts';
 import { defaultEntries, exists, volumeDirectories } from './directories.ts';
@@ -48,6 +49,7 @@ export async function planVolumes(root: string, keepAll: boolean): Promise<Volum
 function describe(path: string): string {
   const claim = parseDirectoryName(path)?.claim;
   const printable = path.replace(/\p{Cc}/gu, '?');
+  if (basename(path) === trashName) return `  ${printable} (the trash of deleted claims)\n`;
   return `  ${printable}${claim === undefined ? '' : ` (claim ${claim.namespace}/${claim.name})`}\n`;
 }
 

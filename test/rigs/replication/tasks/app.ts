@@ -54,6 +54,10 @@ export class App {
     return claims.map((name) => rows.find((row) => row.claim === `default/${name}`)?.replication);
   }
 
+  async trash(): Promise<{ id: string; claim: string; node: string; trashCause: string }[]> {
+    return JSON.parse(await this.site.server.balsactlOutput('volume', 'trash', '-o', 'json'));
+  }
+
   /** Waits until every claim is in that state. */
   reaches(state: ReplicationHealth['state'], claims = this.claims): Promise<ReplicationHealth[]> {
     const check = async () => {
@@ -92,13 +96,14 @@ export class App {
     }
   }
 
-  /** Deletes every workload and claim, and waits until no machine has a file or a device of theirs. */
+  /** Deletes every workload and claim, empties the trash, and waits until no machine has a file or a device of theirs. */
   async delete(): Promise<void> {
     const { server, machines, retry } = this.site;
     await server.kubectl(['delete', 'deployments,persistentvolumeclaims', '--all', '--wait=false']);
     const leftovers = `ls ${volumesDirectory}/.balsa-images 2>/dev/null; grep cs: /proc/drbd; losetup; true`;
     const isClean = async () => {
       assert.equal(await server.kubectl(['get', 'persistentvolumes', '-o', 'name']), '');
+      for (const { id } of await this.trash()) await server.balsactl('volume', 'erase', id, '--yes');
       for (const machine of machines) assert.equal(await machine.sh(leftovers), '', `left on ${machine.name}`);
       assert.doesNotMatch(await server.kubectl(['get', 'secrets', '-A', '-o', 'name']), /balsa-drbd/);
       return true;

@@ -45,6 +45,30 @@ async function backup(app: App): Promise<void> {
   await app.expect('saved');
   await app.protectedPair();
   await server.balsactlOutput('config', 'unset', 'backup-config');
+
+  const replaced = await retry('the replaced files are in the trash', async () => {
+    const entries = await app.trash();
+    return entries.length === 2 && entries;
+  });
+  await server.balsactlOutput('volume', 'restore', replaced[0].claim, `--from-trash=${replaced[0].id}`, '--yes');
+  await app.expect('later');
+  await app.protectedPair();
+}
+
+async function undelete(app: App): Promise<void> {
+  const { server } = app.site;
+  const objects = [...app.claims.map((name) => `pvc/${name}`), `deployment/${app.name}`];
+  await app.write('last');
+  await server.kubectl(['delete', ...objects]);
+  await app.site.retry(
+    'both nodes have both claims in their trash',
+    async () => (await app.trash()).length === 4,
+    2000,
+  );
+
+  for (const object of objects) await server.balsactlOutput('undo', object, '--yes');
+  await app.expect('last');
+  await app.protectedPair();
 }
 
 async function clone(app: App): Promise<void> {
@@ -87,4 +111,4 @@ async function wireguard(app: App): Promise<void> {
   await app.protectedPair();
 }
 
-export const everydayTasks = { grow, drain, backup, clone, convert, wireguard };
+export const everydayTasks = { grow, drain, backup, undelete, clone, convert, wireguard };
