@@ -123,6 +123,8 @@ await t.test('after a disk image is put back, a restore names the backup that it
 
 await t.test('undo of a namespace brings its claim back with the last backup', options, async (t) => {
   await server.kubectl(['delete', 'namespace', 'shop']);
+  const [{ id }] = JSON.parse(await succeeds(server, 'volume', 'trash', '-n', 'shop', '-o', 'json'));
+  await succeeds(server, 'volume', 'erase', id, '-n', 'shop', '--yes');
   t.match(await succeeds(server, 'undo', 'namespace/shop', '--dry-run', '--no-backup'), /its data does not come back/);
   t.match(
     await succeeds(server, 'undo', 'namespace/shop', '--yes'),
