@@ -1,9 +1,9 @@
 import type { RawData, WebSocket } from 'ws';
+import { SpdyConnection, type SpdyStream } from '../../transport/spdy/connection.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { acceptWebSocket } from '../http/websocket.ts';
 import { internalError, toApiError } from '../status-errors.ts';
 import { dialSpdy, type Upstream } from './pass-through.ts';
-import { SpdyConnection, type SpdyStream } from './spdy-connection.ts';
 
 /** Channels in messages, and a message that closes one of them: what SPDY's half-close is there. */
 export const channelProtocol = 'v5.channel.k8s.io';

@@ -11,10 +11,10 @@ import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { dialTcp } from '../../transport/dial.ts';
+import { SpdyConnection } from '../../transport/spdy/connection.ts';
 import { newCa, servingCertificate } from '../testing/certificates.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
-import { SpdyConnection } from './spdy-connection.ts';
 
 const authority = newCa('cluster');
 const removed = new Set();

@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert';
-import { SpdyConnection } from '../../../../daemon/api/kubelet/spdy-connection.ts';
+import { SpdyConnection } from '../../../../daemon/transport/spdy/connection.ts';
 import { chunked, chunksOf, SilentSocket } from '../inputs.ts';
 
 const [reply, data, ping] = ['800300020000000400000001', '00000001010000026869', '800300060000000400000002'];
