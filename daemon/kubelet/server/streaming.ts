@@ -1,5 +1,4 @@
 import type { IncomingMessage } from 'node:http';
-import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { unbracketHost } from '../../lib/host-port.ts';
 import { every } from '../../lib/periodic.ts';
@@ -8,6 +7,7 @@ import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import { HttpError } from './http-error.ts';
 import { findPod, runningContainer, sandboxOf } from './pod-lookup.ts';
+import { RuntimeSocket } from './runtime-socket.ts';
 import { relaySpdy } from './spdy-relay.ts';
 
 const connectTimeoutMs = 10_000;
@@ -64,6 +64,11 @@ export async function serveStream(
   const options = streamOptions(url.searchParams);
   const { status } = await runningContainer(context, pod, container);
   const containerId = status.id;
+  if (options.stdin && !options.tty && context.runtimeName === 'containerd') {
+    const { servePipedInput } = await import('./piped-input/serve.ts');
+    const command = verb === 'attach' ? undefined : url.searchParams.getAll('command');
+    if (await servePipedInput(context, { containerId, command, ...options }, request, head)) return;
+  }
   if (verb === 'attach') return relayTo(await runtime.attach({ containerId, ...options }));
   const session = relayTo(await runtime.exec({ containerId, command: url.searchParams.getAll('command'), ...options }));
   if (!options.stdin) return session;
@@ -75,20 +80,6 @@ export async function serveStream(
     );
   });
   await session.finally(checks.stop);
-}
-
-/**
- * A runtime closes the connection when the command ends, whatever input is on its way. At the failed write Node would destroy the
- * socket, with the last output and the exit code unread. Here only reading ends it.
- */
-class RuntimeSocket extends Socket {
-  override _write(chunk: Buffer, encoding: BufferEncoding, done: () => void): void {
-    super._write(chunk, encoding, () => done());
-  }
-
-  override _writev(chunks: { chunk: Buffer; encoding: BufferEncoding }[], done: () => void): void {
-    super._writev!(chunks, () => done());
-  }
 }
 
 /** Starts to relay, with the first bytes of the runtime's response. */

@@ -1,18 +1,18 @@
 import type { Duplex } from 'node:stream';
+import { HeaderReader, HeaderWriter, type SpdyHeaders } from './headers.ts';
 
 const version = 3;
 const controlBit = 0x80;
 const flagFin = 1;
 const control = { synStream: 1, synReply: 2, rstStream: 3, ping: 6, goAway: 7 } as const;
 const headBytes = 8;
+/** What comes before the headers of a new stream. */
+const synStreamBytes = 10;
 /** A frame's length has 24 bits; smaller ones let streams take turns. */
 const maxDataBytes = 32 * 1024;
 /** Runtimes send frames of 32 KiB. A frame is held whole, and copied for each chunk that adds to it. */
 const maxFrameBytes = 1024 * 1024;
 const maxBacklogBytes = 256 * 1024;
-
-/** An empty stored block: readers hold back what came before until they see it. */
-const flushBlock = Buffer.from([0, 0, 0, 0xff, 0xff]);
 
 /** One stream of a connection. */
 export interface SpdyStream {
@@ -28,19 +28,22 @@ export interface SpdyStreamListener {
   onEnd(): void;
 }
 
-/**
- * The client's side of SPDY/3.1, as far as container runtimes use it: streams that the client opens, data both ways, half-close.
- * Header blocks go out as stored (uncompressed) deflate blocks, which every reader takes; those that come say nothing we need.
- */
+/** Takes a stream that the client has opened, and returns the listener for it. */
+export type SpdyAcceptor = (headers: ReadonlyMap<string, string>, stream: SpdyStream) => SpdyStreamListener;
+
+/** SPDY/3.1, as far as Kubernetes uses it: streams that the client opens, data both ways, half-close. */
 export class SpdyConnection {
   readonly #socket: Duplex;
   readonly #listeners = new Map<number, SpdyStreamListener>();
+  readonly #headerWriter = new HeaderWriter();
+  readonly #headerReader = new HeaderReader();
+  readonly #accept: SpdyAcceptor | undefined;
   #nextStream = 1;
-  #hasHeaders = false;
   #pending: Buffer = Buffer.alloc(0);
 
-  /** `head`: bytes that came with the answer to the upgrade. */
-  constructor(socket: Duplex, head: Buffer) {
+  /** `head`: bytes that came with the upgrade. With `accept`, this is the server's side. */
+  constructor(socket: Duplex, head: Buffer, accept?: SpdyAcceptor) {
+    this.#accept = accept;
     this.#socket = socket;
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('close', () => {
@@ -51,13 +54,17 @@ export class SpdyConnection {
     if (head.length > 0) this.#receive(head);
   }
 
-  open(headers: Readonly<Record<string, string>>, listener: SpdyStreamListener): SpdyStream {
+  open(headers: SpdyHeaders, listener: SpdyStreamListener): SpdyStream {
     const id = this.#nextStream;
     this.#nextStream += 2;
     this.#listeners.set(id, listener);
-    const fixed = Buffer.alloc(10);
+    const fixed = Buffer.alloc(synStreamBytes);
     fixed.writeUInt32BE(id, 0);
-    this.#control(control.synStream, Buffer.concat([fixed, this.#headerBlock(headers)]));
+    this.#control(control.synStream, Buffer.concat([fixed, this.#headerWriter.write(headers)]));
+    return this.#stream(id);
+  }
+
+  #stream(id: number): SpdyStream {
     let ended = false;
     return {
       write: (data) => {
@@ -128,28 +135,9 @@ export class SpdyConnection {
     this.#socket.write(Buffer.concat([head, body]));
   }
 
-  /** One zlib stream runs through all header blocks of a connection: only the first has its two bytes of introduction. */
-  #headerBlock(headers: Readonly<Record<string, string>>): Buffer {
-    const entries = Object.entries(headers);
-    const sized = (text: string): Buffer[] => {
-      const length = Buffer.alloc(4);
-      length.writeUInt32BE(Buffer.byteLength(text));
-      return [length, Buffer.from(text)];
-    };
-    const count = Buffer.alloc(4);
-    count.writeUInt32BE(entries.length);
-    const plain = Buffer.concat([count, ...entries.flat().flatMap(sized)]);
-    const stored = Buffer.alloc(5);
-    stored.writeUInt16LE(plain.length, 1);
-    stored.writeUInt16LE(~plain.length & 0xffff, 3);
-    const introduction = Buffer.from(this.#hasHeaders ? [] : [0x78, 0x01]);
-    this.#hasHeaders = true;
-    return Buffer.concat([introduction, stored, plain, flushBlock]);
-  }
-
   #receive(chunk: Buffer): void {
     let bytes = this.#pending.length === 0 ? chunk : Buffer.concat([this.#pending, chunk]);
-    while (bytes.length >= headBytes) {
+    while (bytes.length >= headBytes && !this.#socket.destroyed) {
       const length = bytes.readUInt32BE(4) & 0xffffff;
       if (length > maxFrameBytes) this.#socket.destroy();
       if (length > maxFrameBytes || bytes.length < headBytes + length) break;
@@ -169,10 +157,25 @@ export class SpdyConnection {
     }
     const type = head.readUInt16BE(2);
     const id = body.length >= 4 ? body.readUInt32BE(0) & 0x7fffffff : 0;
-    if (type === control.rstStream || (type === control.synReply && isFinal)) this.#end(id);
-    // Pings of the server have even numbers; it waits for them to come back. Answers must not pile up for one that does not read.
-    else if (type === control.ping && id % 2 === 0 && this.#socket.writableLength < maxBacklogBytes)
+    if (type === control.synStream && this.#accept !== undefined) this.#opened(id, body, this.#accept);
+    if (type === control.rstStream || isFinal) this.#end(id);
+
+    // A server's pings have even numbers, and a client's odd ones. Answers must not pile up for a peer that does not read.
+    const isPeersPing = type === control.ping && id % 2 === (this.#accept === undefined ? 0 : 1);
+    if (isPeersPing && this.#socket.writableLength < maxBacklogBytes)
       this.#control(control.ping, Buffer.from(body.subarray(0, 4)));
+  }
+
+  #opened(id: number, body: Buffer, accept: SpdyAcceptor): void {
+    let headers: Map<string, string>;
+    try {
+      headers = this.#headerReader.read(body.subarray(synStreamBytes));
+    } catch {
+      this.#socket.destroy();
+      return;
+    }
+    this.#control(control.synReply, Buffer.concat([body.subarray(0, 4), this.#headerWriter.write({})]));
+    this.#listeners.set(id, accept(headers, this.#stream(id)));
   }
 
   #end(id: number): void {

@@ -1,3 +1,4 @@
+import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
@@ -102,6 +103,36 @@ for (const { name, program } of kubectls) {
     t.match(await kubectl(['get', 'events', '--field-selector=reason=ScalingReplicaSet']), 'Scaled down replica set');
     await kubectl(['delete', '-f', '-'], manifest);
     await eventually('no pod is left', async () => (await kubectl(['get', 'pods', '-o', 'name'])) === '');
+  });
+
+  await t.test(`${name} kubectl: input arrives whole, also if the command closes its output`, async (t) => {
+    const input = randomBytes(2_500_000).toString('hex');
+    const hash = createHash('md5').update(input).digest('hex');
+    const attached = {
+      'closed-before': 'exec > /dev/shm/dump; cat; md5sum /dev/shm/dump > /dev/termination-log',
+      'closed-during':
+        'dd bs=1 count=9 > /dev/shm/dump; exec >&- 2>&-; cat >> /dev/shm/dump; md5sum /dev/shm/dump > /dev/termination-log',
+    };
+    for (const [pod, script] of Object.entries(attached)) {
+      await kubectl(
+        ['run', '-i', pod, '--image=balsa.local/demo:v1', '--restart=Never', '--', 'sh', '-c', script],
+        input,
+      );
+      const message = 'jsonpath={.status.containerStatuses[0].state.terminated.message}';
+      t.match(await eventually('its end', () => kubectl(['get', 'pod', pod, '-o', message])), hash, pod);
+    }
+
+    await kubectl(['run', 'sink', '--image=balsa.local/demo:v1']);
+    await kubectl(['wait', '--for=condition=Ready', 'pod/sink', '--timeout=60s']);
+    const exec = (script: string) =>
+      node.tryKubectl(['exec', '-i', 'sink', '--', 'sh', '-c', script], { program, input });
+    for (const script of ['exec cat > /dev/shm/dump', 'exec 2>&-; sleep 0.3; dd of=/dev/shm/dump']) {
+      t.match(await exec(script), { code: 0 }, script);
+      t.match(await kubectl(['exec', 'sink', '--', 'md5sum', '/dev/shm/dump']), hash, script);
+    }
+    t.match(await exec('md5sum >&2; exit 3'), { code: 3, stderr: hash });
+    t.match(await exec('echo unread; exit 4'), { code: 4, stdout: 'unread' });
+    await kubectl(['delete', 'pod', 'sink', ...Object.keys(attached), '--now']);
   });
 
   await t.test(`${name} kubectl: attach, one-off pods, jobs`, async (t) => {
