@@ -149,20 +149,26 @@ function rowOf(
     conversion?.strategy === 'Webhook' && client !== undefined
       ? webhookConversion(client, conversion, handle)
       : undefined;
-  const convert: Convert | undefined =
-    byWebhook === undefined
-      ? undefined
-      : async (objects) => {
-          const converted = await byWebhook(objects);
-          for (const object of converted) form.prune(object);
-          return converted;
-        };
   /** Without a webhook an object is of another version by saying so, and by losing what that does not know. */
   const relabel = (object: KubernetesObject, to: string): KubernetesObject => {
     object.apiVersion = to;
     forms.get(to)!.prune(object);
     return object;
   };
+  // The cache keeps an object in its own version only if the rows have a conversion. Relabelling an old object to the
+  // stored version there would hide the fields that only its own version has, also from the readers of that version.
+  const mayHaveOldObjects = (crd.status?.storedVersions?.length ?? 0) > 1;
+  const byLabel: Convert = async (objects) => objects.map((object) => relabel(copyJson(object), apiVersion));
+  const convert: Convert | undefined =
+    byWebhook === undefined
+      ? mayHaveOldObjects
+        ? byLabel
+        : undefined
+      : async (objects) => {
+          const converted = await byWebhook(objects);
+          for (const object of converted) form.prune(object);
+          return converted;
+        };
   const statusStrategy: UpdateStrategy<KubernetesObject> = {
     prepareForUpdate: keepAllButStatus,
     overlooks: ['deletionTimestamp'],
@@ -186,7 +192,7 @@ function rowOf(
       const own = forms.get(object.apiVersion ?? '');
       own?.prune(object);
       own?.defaults(object);
-      // An object that only a webhook can convert keeps its version until the webhook is called.
+      // With a conversion, an object keeps its version until a reader asks for another.
       if (convert === undefined && object.apiVersion !== apiVersion) relabel(object, apiVersion);
     },
     ...(convert === undefined ? {} : { convert }),

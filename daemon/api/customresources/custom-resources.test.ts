@@ -1,5 +1,6 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
+import { soon } from '../../lib/testing/eventually.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
 import { startTestingServer, type TestingServer } from '../testing/server.ts';
 
@@ -446,6 +447,38 @@ t.test('custom resources', async (t) => {
       'spec.scope: Invalid value: "Cluster": field is immutable',
       'status.storedVersions[0]: Invalid value: "v1": missing from spec.versions; v1 was previously a storage version, and must remain in spec.versions until a storage migration ensures no data remains persisted in v1 and removes v1 from status.storedVersions',
     ]);
+  });
+
+  await t.test('an old object keeps the fields of its version, which the stored version lacks', async (t) => {
+    const version = (name: string, field: string, storage: boolean) => {
+      const properties = { [field]: { type: 'string' }, both: { type: 'string' } };
+      const openAPIV3Schema = { type: 'object', properties: { spec: { type: 'object', properties } } };
+      return { name, served: true, storage, schema: { openAPIV3Schema } };
+    };
+    const versions = (stored: string) => [version('v1', 'old', stored === 'v1'), version('v2', 'new', stored === 'v2')];
+    const path = (name: string) => `/apis/example.com/${name}/namespaces/default/notes`;
+    await http.post(crds, definition('notes', 'Note', versions('v1')));
+    await until(http, 'notes.example.com', established);
+    const spec = { old: 'kept', both: 'b' };
+    await http.post(path('v1'), { apiVersion: 'example.com/v1', kind: 'Note', metadata: { name: 'a' }, spec });
+
+    await http.patch(`${crds}/notes.example.com`, 'merge-patch+json', { spec: { versions: versions('v2') } });
+    const probe = { apiVersion: 'example.com/v2', kind: 'Note', metadata: { name: 'probe' }, spec: { new: 'n' } };
+    await soon('v2 is stored', async () => {
+      const { body } = await http.post(path('v2'), probe);
+      await http.delete(`${path('v2')}/probe`);
+      return body.spec?.new === 'n';
+    });
+
+    const inV2 = (await http.get(`${path('v2')}/a`)).body;
+    t.strictSame([inV2.apiVersion, inV2.spec], ['example.com/v2', { both: 'b' }]);
+    t.strictSame((await http.get(`${path('v1')}/a`)).body.spec, spec);
+    t.strictSame((await http.get(path('v1'))).body.items[0].spec, spec);
+    for await (const { object } of http.watch(`${path('v1')}?watch=true`)) {
+      t.has(object, { apiVersion: 'example.com/v1', spec });
+      break;
+    }
+    t.equal((await http.delete(`${path('v1')}/a`)).code, 200);
   });
 
   await t.test('bad definitions are refused, names that are taken wait', async (t) => {
