@@ -6,7 +6,7 @@ import { envFileReader, parseEnvFile } from './env-file.ts';
 t.test('quoted values, over several lines, between comments', async (t) => {
   const text = "# first\n\n  A='one' # why\nB='two\n\nlines'\nC= 'not this'\nA='again'\nD='#'";
   t.strictSame(
-    [...parseEnvFile(text)],
+    [...parseEnvFile(text, 'env')],
     [
       ['A', 'one'],
       ['B', 'two\n\nlines'],
@@ -15,7 +15,16 @@ t.test('quoted values, over several lines, between comments', async (t) => {
     ],
   );
   for (const wrong of ['A=bare', 'A="double"', "A ='x'", "A='open", 'word', "A='x' y"])
-    t.throws(() => parseEnvFile(`\n${wrong}`), { message: 'invalid environment variable format at line 2' }, wrong);
+    t.throws(() => parseEnvFile(`\n${wrong}`, 'env'), { message: 'env:2: invalid environment variable format' }, wrong);
+});
+
+t.test('other line ends and a BOM give the same values, and a mistake is named by its line', async (t) => {
+  const text = "# settings\nA='one\ntwo'\nB='three'\n";
+  const saved = { cr: text.replaceAll('\n', '\r'), crlf: text.replaceAll('\n', '\r\n'), bom: `\uFEFF${text}` };
+  const root = t.testdir({ ...saved, bare: "A='one'\rB=hunter2\r" });
+  const value = (path: string) => envFileReader(() => root)({ volumeName: 'v', path, key: 'A', optional: true });
+  for (const path of Object.keys(saved)) t.equal(await value(path), 'one\ntwo', path);
+  await t.rejects(value('bare'), { message: /^couldn't parse env file: bare:2: [^2]*NAME='value'$/ });
 });
 
 t.test('a key of a file in a volume, and nothing outside it', async (t) => {

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { decodeText, InputError } from '../../apimachinery/text-file.ts';
 import type { FileKeySelector } from '../../apimachinery/types/core-v1.ts';
 import { readBeneath } from '../pod-files/beneath.ts';
 
@@ -9,7 +10,7 @@ const maxBytes = 1024 * 1024;
  * The variables of a file that a container wrote for others: `NAME='value'`, where a value may go over several lines, between
  * blank lines and comments. What is not quoted is an error, so that nobody relies on how a shell would have read it.
  */
-export function parseEnvFile(text: string): ReadonlyMap<string, string> {
+export function parseEnvFile(text: string, file: string): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
   const space = /[ \t]*(?:#[^\n]*)?(?:\n|$)/y;
   const variable = /[ \t]*([^=\s]+)=(?:'([^']*)'[ \t]*(?:#[^\n]*)?|(?=[ \t])[^\n]*)(?:\n|$)/y;
@@ -21,7 +22,11 @@ export function parseEnvFile(text: string): ReadonlyMap<string, string> {
     }
     const found = variable.exec(text);
     if (found === null)
-      throw new Error(`invalid environment variable format at line ${text.slice(0, at).split('\n').length}`);
+      throw new InputError(
+        file,
+        text.slice(0, at).split('\n').length,
+        "invalid environment variable format: write NAME='value'",
+      );
     const [, name = '', value = ''] = found;
     if (!variables.has(name)) variables.set(name, value);
     at = variable.lastIndex;
@@ -40,8 +45,9 @@ export function envFileReader(volumePath: (volume: string) => string | undefined
     try {
       const content = await readBeneath(root, path, remainingBytes);
       remainingBytes -= content.length;
-      return parseEnvFile(content.toString());
+      return parseEnvFile(decodeText(content, path), path);
     } catch (cause) {
+      if (cause instanceof InputError) throw new Error(`couldn't parse env file: ${cause.message}`);
       const isLarge = (cause as NodeJS.ErrnoException).code === 'EFBIG';
       const limit = isLarge ? `: with ${JSON.stringify(path)}, the container's env files have more than 1 MiB` : '';
       throw new Error(`couldn't parse env file${limit}`, { cause });

@@ -121,6 +121,8 @@ function readMirror(fields: Fields, path: Path): Mirror {
   return { endpoints, rewrites };
 }
 
+const tokenAdvice = ': for a token without a user, write identity_token';
+
 function readLogin(fields: Fields, path: Path): RegistryAuth | undefined {
   const names = ['username', 'password', 'auth', 'identity_token'];
   fields.keys(path, names);
@@ -130,9 +132,14 @@ function readLogin(fields: Fields, path: Path): RegistryAuth | undefined {
   if (identityToken) return { identityToken };
   if (auth) {
     const [user = '', ...rest] = Buffer.from(auth, 'base64').toString().split(':');
-    if (rest.length > 0) return { username: user, password: rest.join(':') };
-    fields.report([...path, 'auth'], 'auth has no effect: it must be user:password in base64');
-  } else if (password) fields.report([...path, 'password'], 'password has no effect without username');
+    if (user !== '' && rest.length > 0) return { username: user, password: rest.join(':') };
+    throw fields.error(
+      [...path, 'auth'],
+      `must be user:password in base64, and the user name must not be empty${tokenAdvice}`,
+    );
+  }
+  // containerd would drop the password, and pull without a login.
+  if (password) throw fields.error([...path, 'password'], `needs a username that is not empty${tokenAdvice}`);
   return undefined;
 }
 

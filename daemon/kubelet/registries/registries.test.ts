@@ -144,6 +144,11 @@ configs:
     tls: {ca_file: absent.crt}`);
   t.match(problems, [/:3: the key endpoints/, /:2: .* no endpoint/, /:5: .*left out/, /:5: the login/, /:9: /, /:8: /]);
   t.notMatch(problems.join(), 'hunter2');
+  const withLogin = (login: string) => () => read(`configs:\n  a:\n    auth:\n      ${login}`);
+  t.throws(withLogin('username: ""\n      password: hunter2'), { message: /:5: password needs a username[^2]*$/ });
+  t.throws(withLogin(`auth: ${btoa(':hunter2')}`), {
+    message: /:4: auth must be .* user name must not be empty[^2]*$/,
+  });
   t.throws(() => read('configs:\n  a:\n    auth:\n      password: *hunter2'), { message: /not valid YAML: [^2]*$/ });
   t.throws(() => read('configs:\n  a:\n    auth:\n      password: !hunter2'), {
     message: /:4: not valid YAML: [^2]*$/,
