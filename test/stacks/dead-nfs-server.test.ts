@@ -72,7 +72,7 @@ await withCleanUp(async (scope) => {
     (await nas.sh('cat /srv/*/file')) === shares.map(() => 'kept').join('\n');
 
   await t.test(
-    'pods end while their server is gone, and take no write of another pod along',
+    'pods that could write wait for a server that is gone, and a forced end takes no write of another pod along',
     { timeout },
     async (t) => {
       await node.sh(`mkdir /srv/nas; mount -t nfs ${nas.namespace.address}:/srv/shared /srv/nas`);
@@ -107,6 +107,11 @@ await withCleanUp(async (scope) => {
       await server.apply(podOn('other', { emptyDir: {} }));
       await t.resolves(ready('other'), 'another pod starts');
       await kubectl('delete pod other --wait=false');
+      const advice = () => kubectl('get events --field-selector=involvedObject.name=claimed');
+      await retry('the advice', async () => (await advice()).includes('delete the pod with --force'), 2000);
+      await podsAre('claimed', 'stays', 'sub-path', 'writer');
+      t.equal(await kubectl('get pod claimed -o jsonpath={.status.phase}'), 'Running', 'no replacement may start yet');
+      await kubectl('delete pod claimed sub-path --force');
       await podsAre('stays', 'writer');
       await retry('their directories are gone', async () => (await podDirectories()) === 2);
       t.notMatch(await node.sh('cat /proc/mounts'), '/srv/idle');
@@ -122,7 +127,13 @@ await withCleanUp(async (scope) => {
     await podsAre('stays', 'writer');
     // It waits in the kernel for minutes, until the client gives up its session.
     await node.sh(`setsid ${command} > /dev/null 2>&1 &`);
-    await t.resolves(podsAre('stays'), 'the command ends it');
+    const state = () => kubectl('get pod writer --ignore-not-found -o jsonpath={.status.containerStatuses[0].state}');
+    await t.resolves(
+      retry('its end', async () => !(await state()).includes('running'), 2000),
+      'the command ends it',
+    );
+    await kubectl('delete pod writer --force --ignore-not-found');
+    await podsAre('stays');
   });
 
   await t.test('the server comes back', { timeout }, async (t) => {

@@ -26,7 +26,7 @@ import type { KubeletContext } from '../context.ts';
 import { waitFor } from '../events.ts';
 import { volumeDirectory } from '../paths.ts';
 import { nfs } from '../volumes/nfs.ts';
-import { silentShareAdvice } from '../volumes/nfs-unmount.ts';
+import { flushShares, silentShareAdvice } from '../volumes/nfs-unmount.ts';
 import { type Refusal, shortagesFor } from './admission.ts';
 import { isResized, withResourcesOf } from './allocation.ts';
 import { releaseClaims, releasePod, removeContainers, removePod } from './clean-up.ts';
@@ -445,7 +445,7 @@ export class PodWorker {
    * 1. If the pod was Ready, give the proxies time to stop sending it connections.
    * 2. Stop the containers, and read the runtime again. If one still runs, fail and try again
    *    later.
-   * 3. Release the pod's devices, and only then report the final status.
+   * 3. Flush the pod's NFS shares and release its devices, and only then report the final status.
    * 4. Release the pod's volumes. An evicted pod also loses its containers, to free the disk.
    */
   async #stopAndRelease(): Promise<void> {
@@ -460,7 +460,8 @@ export class PodWorker {
     if (state.runtime.containers.some(isRunning)) throw new SyncError('a container is still running');
     this.#hasStopped = true;
     context.probes.forget(this.uid);
-    // A terminal phase frees the pod's devices for other nodes.
+    // A terminal phase lets a replacement start, and frees the pod's devices for other nodes.
+    if (!this.#removed) await this.#flushShares();
     await releaseClaims(context, state.pod);
     if (!this.#removed) await reportStatus(context, state, true);
     // Volumes and layers are removed in parallel, so that a stuck one does not keep the other on the disk.
@@ -503,6 +504,17 @@ export class PodWorker {
       await this.#reportFailedKill(error);
       throw error;
     });
+  }
+
+  async #flushShares(): Promise<void> {
+    const { paths, events } = this.#context;
+    try {
+      await flushShares(volumeDirectory(paths, this.uid, nfs.name, ''), this.#stopping.signal);
+    } catch (error) {
+      if (!this.#stopped)
+        events.pod(this.state.pod, 'Warning', 'FailedKillPod', `error killing pod: ${errorMessage(error)}`);
+      throw error;
+    }
   }
 
   async #reportFailedKill(error: unknown): Promise<void> {

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { isMountPoint } from '../../../daemon/host/mount-table.ts';
-import { unmountShare } from '../../../daemon/kubelet/volumes/nfs-unmount.ts';
+import { isMountPoint, unmountBelow } from '../../../daemon/host/mount-table.ts';
+import { flushShares, unmountShare } from '../../../daemon/kubelet/volumes/nfs-unmount.ts';
 import { isolatedFiles, O_PATH } from '../../../daemon/lib/isolated-files/isolated-files.ts';
 import { mountShare } from '../../harness/share.ts';
 import { requireRoot } from '../../harness/test-node.ts';
@@ -35,4 +35,18 @@ await t.test('only the last mount of a silent share is forced', async (t) => {
   const pending = statfs(`/proc/${process.pid}/fd/${held}`).then(() => 'answered', String);
   await Promise.all([first, second].map((path) => unmountShare(path, undefined, timeoutMs)));
   t.match(await pending, /ECONNABORTED|ENOTCONN/, 'no request outlives the last mount');
+});
+
+await t.test('a pod that could write waits for a silent share, and one that only reads does not', async (t) => {
+  const root = t.testdir({ reader: { data: {} } });
+  const [writer, reader] = [join(root, 'writer'), join(root, 'reader')];
+  const share = await mountShare(join(writer, 'data'));
+  execFileSync('mount', ['--bind', '-o', 'ro', join(writer, 'data'), join(reader, 'data')]);
+  t.teardown(() => share.remove().then(() => unmountBelow(reader)));
+
+  await share.freeze();
+  await t.rejects(flushShares(writer, undefined, timeoutMs), /does not respond.*--force/);
+  await t.resolves(flushShares(reader, undefined, timeoutMs));
+  await share.thaw();
+  await t.resolves(flushShares(writer));
 });
