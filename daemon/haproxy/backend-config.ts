@@ -144,9 +144,9 @@ export class Backends {
     const name = `${id}${variant === '' ? '' : `.${digest(variant)}`}${maxBodyBytes === undefined ? '' : limitedSuffix}`;
     if (to.external) lines.unshift(...requestLoopRules(answer(508)));
     lines.push(...retryRules);
+    this.usesLua = true;
     this.backends.set(name, { lines, upstream: to, clientTimeoutMs });
     if (maxBodyBytes !== undefined) {
-      this.usesLua = true;
       const page = this.#file('http', tooLargePage);
       const counting = [
         `http-request set-var(txn.max_body) int(${maxBodyBytes})`,

@@ -78,7 +78,6 @@ export class Haproxy {
    * passes to another endpoint only with a reload.
    */
   #history: Map<string, Slots> | undefined;
-  #version: string | undefined;
   #askAt = 0;
   #silent: { readonly pid: number; readonly reason: string } | undefined;
   #generation = 0;
@@ -110,11 +109,6 @@ export class Haproxy {
 
   get running(): boolean {
     return this.#supervisor.pid !== undefined;
-  }
-
-  /** Such as `3.2`, while the process runs. */
-  get version(): string | undefined {
-    return this.running ? this.#version : undefined;
   }
 
   /** Why the process did not answer when it was last asked. A call asks again, so a node needs no timer for this. */
@@ -305,7 +299,6 @@ export class Haproxy {
     const directory = await this.#writeChecked(config, slots);
     try {
       const info = await this.#launch(directory);
-      this.#version = /^Version: (\d+\.\d+)/m.exec(info)?.[1];
       this.#history = /^Version: 2\./m.test(info) ? new Map(slots) : undefined;
     } catch (error) {
       rmSync(directory, { recursive: true, force: true });

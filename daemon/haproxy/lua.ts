@@ -110,4 +110,17 @@ function BodyLimit:http_payload(txn, message)
 end
 
 core.register_filter("body-limit", BodyLimit, function(class) return class end)
+
+-- Answers a request that HAProxy would end in silence, which tells the client to send it again. See retries.ts.
+local AlwaysAnswer = { id = "always-answer", flags = filter.FLT_CFG_FL_HTX }
+AlwaysAnswer.__index = AlwaysAnswer
+
+function AlwaysAnswer:new() return setmetatable({}, AlwaysAnswer) end
+
+function AlwaysAnswer:end_analyze(txn, channel)
+  if not channel:is_resp() or txn:get_var("txn.needs_answer") == nil then return end
+  txn:done({ status = 502, headers = { ["content-type"] = { "text/plain" } }, body = "502 Bad Gateway" })
+end
+
+core.register_filter("always-answer", AlwaysAnswer, function(class) return class end)
 `;

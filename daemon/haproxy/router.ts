@@ -172,10 +172,6 @@ export class Router {
     return this.#loop.problem ?? this.#trouble;
   }
 
-  haproxyVersion(): string | undefined {
-    return this.#haproxy.version;
-  }
-
   /** Why HAProxy does not answer. */
   silence(): string | undefined {
     return this.#haproxy.silence();

@@ -2,7 +2,7 @@ import { certificateDates } from '../cluster/pki/certificate-dates.ts';
 import { isDisabled } from '../config/parts.ts';
 import { usesOwnContainerd } from '../config/runtime-options.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
-import { certificateWarning, diskWarning, haproxyWarning, nodejsWarning } from '../health/rules/host-warnings.ts';
+import { certificateWarning, diskWarning, nodejsWarning } from '../health/rules/host-warnings.ts';
 import { watchUnreadableFiles } from '../host/unreadable-files.ts';
 import { repairCopiedData } from '../kubelet/copied-data.ts';
 import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.ts';
@@ -178,13 +178,6 @@ export const agentComponents = {
     health: (router) => router.problem(),
     advisoryHealth: (router) => router.silence(),
     children: (router) => router.configurationProblems(),
-  }),
-  // A lasting warning in the row `haproxy` would hide that row's last error.
-  'haproxy-version': on('agent', {
-    when: routes.runsHaproxy,
-    needs: ['haproxy'],
-    start: ({ haproxy }) => ({ read: () => haproxy.haproxyVersion() }),
-    warning: (version) => haproxyWarning(version.read()),
   }),
   ingress: on('agent', {
     when: routes.servesIngress,

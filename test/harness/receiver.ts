@@ -22,7 +22,7 @@ export async function startReceiver(namespace: Namespace) {
 }
 
 /** These warnings come from the programs and the size of a test's host, whatever the test does. */
-export const ofTestHosts = ['warning/nodejs', 'warning/haproxy-version', 'warning/snapshot-schedule'];
+export const ofTestHosts = ['warning/nodejs', 'warning/snapshot-schedule'];
 const isNews = ({ id }: { id: string }): boolean => !ofTestHosts.includes(id);
 
 /** A receiver for `notify-url`. It writes a message as `+<id>` for each problem, and `-<id>` for each all-clear. */

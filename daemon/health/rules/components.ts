@@ -46,11 +46,6 @@ export const kinds: Readonly<Record<string, Kind>> = {
     },
     isClusterWide: true,
   },
-  HaproxyRepeatsPosts: {
-    summary: (node) => `With the HAProxy of ${node}, a POST can arrive twice`,
-    next: { advice: "install HAProxy 3.1 or newer on every node, or use Balsa's archive, which has it" },
-    isClusterWide: true,
-  },
   NoBackups: {
     summary: () => 'Some volumes have no backup',
     next: {

@@ -2,17 +2,13 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { certificateDates } from '../../cluster/pki/certificate-dates.ts';
 import { createCa } from '../../transport/tls/certificate.ts';
-import { certificateWarning, fixedNodejs, haproxyWarning, nodejsWarning } from './host-warnings.ts';
+import { certificateWarning, fixedNodejs, nodejsWarning } from './host-warnings.ts';
 
 t.test('a Node.js is outdated before the fixed release', async (t) => {
   const versions = ['26.9.0', '26.13.0', '26.13.1', '26.100.0', '27.0.0'];
   t.strictSame(versions.filter(nodejsWarning), ['26.9.0', '26.13.0']);
   const page = readFileSync(new URL('../../../docs/reference/advisories.md', import.meta.url), 'utf8');
   t.ok(page.includes(fixedNodejs), 'the manual names that release too');
-});
-
-t.test('a HAProxy before 3.1 can repeat a POST, if it runs', async (t) => {
-  t.strictSame([undefined, '2.6', '3.0', '3.1', '3.10', '4.0'].filter(haproxyWarning), ['2.6', '3.0']);
 });
 
 t.test("a node's certificate is reported once its renewal is overdue, however short its life", async (t) => {

@@ -21,13 +21,6 @@ export function nodejsWarning(version: string): ComponentProblem | undefined {
   };
 }
 
-/** daemon/haproxy/retries.ts has the reason. */
-export function haproxyWarning(version: string | undefined): ComponentProblem | undefined {
-  if (version === undefined || !isOlder(version, '3.1')) return undefined;
-  const cause = `with HAProxy ${version}, an HTTP/2 client sends a POST again if the backend closes without an answer`;
-  return { kind: 'HaproxyRepeatsPosts', cause };
-}
-
 export function diskWarning(disks: readonly FillingDisk[]): ComponentProblem | undefined {
   const causes = disks.map(
     ({ path, lacksInodes, evictsPods }) =>

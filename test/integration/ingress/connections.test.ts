@@ -1,8 +1,9 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import http2 from 'node:http2';
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
 import t from 'tap';
 import { endpointslices, ingresses } from '../../../daemon/apimachinery/types/resources.ts';
 import { ManualReachability } from '../../../daemon/client/testing/manual-reachability.ts';
@@ -76,9 +77,27 @@ if (inPrivateNetwork(t, import.meta.url)) {
       await text(session.request({ ':authority': host }));
       await post(session, host);
       drops = 0;
-      const outcome = await post(session, host, '/drop').then(({ status }) => String(status), String);
-      t.match(outcome, version >= 3.1 ? /^502$/ : /^502$|REFUSED_STREAM/, host);
+      t.match(await post(session, host, '/drop'), { status: 502 }, host);
       t.equal(drops, 1);
+
+      // gRPC shares the backend's connections on every HAProxy.
+      const call = { ':method': 'POST', ':authority': host, 'content-type': 'application/grpc' };
+      await text(session.request(call).end('x'));
+      const [headers] = await once(
+        session
+          .request({ ...call, ':path': '/drop' })
+          .end('x')
+          .resume(),
+        'response',
+      );
+      t.equal(headers[':status'], 502, `${host}, gRPC`);
+
+      // Like a browser, curl sends a request again if a connection that it has reused closes without an answer.
+      drops = 0;
+      const urls = ['/', '/drop'].map((path) => `http://${nodeAddress}${path}`);
+      const flags = ['-s', '--noproxy', '*', '-H', `Host: ${host}`, '-d', 'x', '-w', '%{http_code}'];
+      t.match((await promisify(execFile)('curl', [...flags, ...urls])).stdout, /502$/);
+      t.equal(drops, 1, `${host}, HTTP/1.1`);
     }
   });
 
