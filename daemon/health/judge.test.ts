@@ -7,11 +7,11 @@ const members = ['a', 'b', 'c'].map((name, index) => ({ name, id: BigInt(index +
 const row = (server, name, state, cause, more = {}) => ({ server, name, state, message: cause, cause, ...more });
 const nothing = { problems: [], unseen: [] };
 
-function verdictOn(rows, { silent = '', failingChecks = [], ofObjects = nothing, silences = [] } = {}) {
+function verdictOn(rows, { silent = '', failingChecks = [], errors = {}, ofObjects = nothing, silences = [] } = {}) {
   const of = (name) => rows.filter(({ server }) => server === name);
   const nodes = [{ name: 'agent', ready: true, problems: [], componentReport: { total: 1, components: of('agent') } }];
   const answerOf = ({ id, name }) => ({
-    store: { leaderId: 1n, memberId: id, errors: [] },
+    store: { leaderId: 1n, memberId: id, errors: errors[name] ?? [] },
     members,
     nodes,
     silences,
@@ -36,6 +36,14 @@ t.test('a server with a failing disk is one problem, whether it answers or not',
     [verdict.mayHide({ node: 'b' }), verdict.mayHide({ node: 'c' }), verdict.isComplete],
     [true, false, true],
   );
+});
+
+t.test('the full disk of a server that was not asked is named, and an alarm of all is one problem', async (t) => {
+  const problems = problemsWith([], { errors: { a: ['alarm'], b: ['alarm', 'the disk is full'], c: ['alarm'] } });
+  t.strictSame(Object.fromEntries(problems.map(({ id, cause }) => [id, cause])), {
+    store: 'alarm',
+    'store/b': 'the disk is full',
+  });
 });
 
 t.test("a problem of the whole cluster has no server's name in its ID", async (t) => {

@@ -28,7 +28,7 @@ t.test('the status reads long lists in pages, and counts all of them', async (t)
   const components = [{ name: 'dns', state: 'running', restarts: 0, message: '' }];
   const plugins = { plugins: [{ name: 'policy' }] };
   const server = {
-    store: { store: new MemoryStore() },
+    store: { store: new MemoryStore(), problem: () => undefined },
     version: 'v1',
     components: () => components,
     plugins: () => plugins,

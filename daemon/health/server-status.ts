@@ -229,20 +229,25 @@ export async function serverStatus(
   const isAdministrator = caller.identity.groups.includes('system:masters');
   const isDown = isExternal(store) ? ofStore.members.length === 0 : ofStore.store?.leaderId === 0n;
   // The API may wait for a failing disk for longer than a caller who asks every server for its components.
-  const isBrief =
+  const hasFailingDisk =
     isAdministrator &&
     request.withoutWorkloads &&
     components().some(({ name, state }) => name === 'disks' && state === 'unhealthy');
+  const storeProblem = store.problem();
   // A list would only time out.
-  const obstacle = isBrief
+  const obstacle = hasFailingDisk
     ? "this server's disk fails"
-    : isDown && (isExternal(store) ? 'etcd does not answer' : 'the store has no leader');
+    : isDown
+      ? isExternal(store)
+        ? 'etcd does not answer'
+        : 'the store has no leader'
+      : storeProblem;
   const [nodeList, podList] = [resources.nodes, resources.pods].map((source) =>
     obstacle ? Promise.reject(apiError('ServiceUnavailable', obstacle)) : list(source),
   );
   const [lists, checks] = await Promise.all([
     Promise.allSettled([nodeList, podList]),
-    isBrief || isApiReady()
+    hasFailingDisk || isApiReady()
       ? []
       : failingChecks(caller).catch((error: Error) => [{ name: 'readyz', reason: error.message }]),
   ]);
@@ -254,7 +259,7 @@ export async function serverStatus(
     source === resources.nodes ? nodeList! : source === resources.pods ? podList! : list(source);
   // If neither nodes nor pods can be listed, the API fails as a whole, which is one problem.
   const isJudged = !request.withoutWorkloads && lists.some(({ status }) => status === 'fulfilled');
-  const silences = isBrief ? [] : await silencesIn(store);
+  const silences = hasFailingDisk || storeProblem !== undefined ? [] : await silencesIn(store);
   const { judgement, tables } = await judged(isJudged ? listOnce : async () => undefined, pods, silences);
   const podsOf = await podsByNode(pods);
   const silent = new Set(nodes.filter(isSilent).map(({ metadata }) => metadata.name));

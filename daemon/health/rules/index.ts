@@ -8,7 +8,7 @@ import { componentRule } from './components.ts';
 import { nodeWarnings } from './node-warnings.ts';
 import { lostNodeRule, nodeRule } from './nodes.ts';
 import { routeRules } from './routes.ts';
-import { pluginRule, readinessRule, storeRule } from './servers.ts';
+import { otherStoresRule, pluginRule, readinessRule, storeRule } from './servers.ts';
 import { slowStopRule } from './slow-stop.ts';
 import { twoServers } from './two-servers.ts';
 import { volumeSpace } from './volume-space.ts';
@@ -18,6 +18,7 @@ import { podRule, workloadRules } from './workloads.ts';
 export const serverRules: readonly ServerRule[] = [
   storeRule,
   nodeRule,
+  otherStoresRule,
   readinessRule,
   componentRule,
   pluginRule,

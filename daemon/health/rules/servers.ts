@@ -46,6 +46,26 @@ export const storeRule: ServerRule = {
   },
 };
 
+/** `storeRule` has the errors of the server that was asked. A follower with a full disk troubles only its own clients. */
+export const otherStoresRule: ServerRule = {
+  name: 'other-stores',
+  judge({ reply, answers }) {
+    if (lacksQuorum(reply)) return [];
+    // An alarm is an error of every member, and a server that is not ready has a problem of its own.
+    const ownErrors = ({ store, failingChecks }: StatusResponse): string[] =>
+      failingChecks.some(({ name }) => name === 'etcd-readiness') || store?.leaderId === 0n
+        ? []
+        : (store?.errors ?? []).filter((error) => !reply.store?.errors.includes(error));
+    return ofEveryServer(reply, answers, (answer) => [{ cause: ownErrors(answer).join('; ') }])
+      .filter(({ cause }) => cause !== '')
+      .map(({ server, cause }) => ({
+        ...clusterProblem(`store/${server}`, 'StoreFails', `The store of server ${server} fails`, cause),
+        object: { kind: 'Server', name: server },
+        node: server,
+      }));
+  },
+};
+
 export const readinessRule: ServerRule = {
   name: 'readyz',
   judge(facts) {

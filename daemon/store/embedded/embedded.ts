@@ -105,7 +105,7 @@ export interface RunningStore {
   moveLeader(member: bigint): Promise<void>;
   /** Lets another voter lead, if this member does and another is alive. */
   handOver(): Promise<void>;
-  /** Says so when this member has had no leader for longer than an election takes. */
+  /** Says so when this member has had no leader for longer than an election takes, or answers no reads. */
   problem(): string | undefined;
   /** The metrics that etcd's alerts and dashboards read, as text. */
   alertMetrics?(): Promise<string>;
@@ -202,10 +202,14 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
     labelledSnapshot: (label) => running.snapshotStream(label),
     moveLeader: (member) => running.moveLeader(Number(member)),
     handOver: async () => void (await thread.request((request) => ({ type: 'handOver', request }))),
-    problem: () =>
-      leaderlessSince !== undefined && performance.now() - leaderlessSince > electionGraceMs
+    problem() {
+      const isLeaderless = leaderlessSince !== undefined && performance.now() - leaderlessSince > electionGraceMs;
+      if (!isLeaderless && !thread.areReadsStalled) return undefined;
+      const fault = isLeaderless
         ? 'the store has no leader: this server does not reach a quorum'
-        : undefined,
+        : 'the store answers no reads: this server has fallen behind the leader, or does not reach it';
+      return [fault, running.diskGuard.problem()].filter(Boolean).join('; ');
+    },
     alertMetrics: () => storeMetrics(running, 'etcd_'),
     fsyncs: running.thread.fsyncs,
     refuseRequests: () => running.close(),

@@ -28,6 +28,10 @@ import {
 const maxPending = 50_000;
 /** A batch costs the store about the same whatever its size, so a smaller number of proposals waits while the store is busy. */
 const minHurriedProposals = 12;
+/** Reads have stalled when none was answered in so many checks, which are a second apart. A pause of this thread counts as one. */
+const stalledAfterChecks = 4;
+/** A member that nobody reads from tries a read of its own after so many checks. */
+const probeAfterChecks = 3;
 
 interface Pending<T> {
   readonly since: number;
@@ -66,6 +70,8 @@ export class RaftThread {
   #readBatch: number[] = [];
   #flushing = false;
   #hurrying = false;
+  #checksWithoutAnswer = 0;
+  #checksWithoutRead = 0;
   readonly #proposals = new InFlight<number, Pending<AppliedCommand>>();
   readonly #reads = new InFlight<number, Pending<void>>();
   readonly #requests = new InFlight<number, Pending<number>>();
@@ -113,7 +119,10 @@ export class RaftThread {
       if (!(message instanceof ArrayBuffer) && message.type === 'started') started(message.peerAddress);
       else this.failOnThrow(() => this.#receive(message));
     });
-    this.#sweep = every(1000, { logger: this.#logger, isAligned: true }, () => this.#giveUp());
+    this.#sweep = every(1000, { logger: this.#logger, isAligned: true }, () => {
+      this.#giveUp();
+      this.#checkReads();
+    });
   }
 
   get state(): MemberState | undefined {
@@ -133,6 +142,11 @@ export class RaftThread {
   /** By the ids of the other members. */
   get peerMetrics(): ReadonlyMap<number, PeerMetrics> {
     return this.#peerMetrics;
+  }
+
+  /** Whether linearizable reads go unanswered, whatever the cause: a full or hung disk, a long way to catch up, a one-way link. */
+  get areReadsStalled(): boolean {
+    return this.#checksWithoutAnswer >= stalledAfterChecks;
   }
 
   /** Whether what is applied here now is linearizable without asking anyone. */
@@ -175,6 +189,7 @@ export class RaftThread {
         reject(refused);
         return;
       }
+      this.#checksWithoutRead = 0;
       const read = this.#next++;
       this.#reads.set(read, { since: performance.now(), resolve, reject });
       this.#readBatch.push(read);
@@ -260,7 +275,11 @@ export class RaftThread {
     }
     switch (message.type) {
       case 'readable':
-        for (const read of message.reads) this.#reads.take(read)?.resolve();
+        for (const read of message.reads) {
+          const pending = this.#reads.take(read);
+          if (pending !== undefined) this.#checksWithoutAnswer = 0;
+          pending?.resolve();
+        }
         return;
       case 'state':
         if (message.state.leader !== 0 && message.state.leader !== this.#state?.leader) this.#leadersSeen++;
@@ -304,6 +323,18 @@ export class RaftThread {
     for (const waiting of [this.#proposals, this.#reads, this.#requests] as InFlight<number, Pending<never>>[]) {
       for (const pending of waiting.takeWhile(() => true)) pending.reject(error);
     }
+  }
+
+  /** Clients leave a member whose reads have stalled, so it needs reads of its own to see that it serves again. */
+  #checkReads(): void {
+    if (this.readsAlone()) this.#checksWithoutAnswer = 0;
+    // An election has a time limit of its own.
+    else if (!this.#state?.leader) return;
+    else if (this.#reads.size > 0) this.#checksWithoutAnswer++;
+    else if (this.#checksWithoutAnswer > 0 || ++this.#checksWithoutRead >= probeAfterChecks)
+      this.confirmRead().catch(() => {
+        // The checks have counted it.
+      });
   }
 
   #giveUp(): void {

@@ -1,9 +1,11 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { eventuallySucceeds, soon, until } from '../../../daemon/lib/testing/eventually.ts';
+import { eventually, eventuallySucceeds, soon, until } from '../../../daemon/lib/testing/eventually.ts';
 import {
   type EmbeddedStoreOptions,
   type RunningStore,
@@ -142,6 +144,34 @@ t.test('three members keep the contract of one', async (t) => {
     await store.deleteRange(everything);
     return { store, stop: async () => {} };
   });
+});
+
+t.test('a follower that a full disk has left behind says so without being read, and recovers', async (t) => {
+  const cluster = await TestCluster.start(3, patient);
+  const leader = await cluster.leader();
+  const follower = cluster.members.find(({ running }) => running!.store !== leader)!;
+  const disk = mkdtempSync(join(tmpdir(), 'balsa-full-'));
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', disk]);
+  t.teardown(async () => {
+    await cluster.stop();
+    execFileSync('umount', ['--lazy', disk]);
+    rmSync(disk, { recursive: true });
+  });
+  await cluster.stopMember(follower);
+  cpSync(follower.options.dataDir, join(disk, 'store'), { recursive: true });
+  follower.running = await startEmbeddedStore({ ...follower.options, dataDir: join(disk, 'store') });
+  const { running } = follower;
+  await retried(() => running.store.range({ key: Buffer.from('large') }));
+
+  spawnSync('dd', ['if=/dev/zero', `of=${join(disk, 'filler')}`, 'bs=1M']);
+  const large = { key: Buffer.from('large'), value: randomBytes(1024 * 1024) };
+  for (let count = 0; count < 16; count++) await retried(() => leader.put(large));
+  t.match(await eventually('its problem', () => running.problem()), /answers no reads.*disk is full/);
+  const withProblem = cluster.members.filter((member) => member.running!.problem() !== undefined);
+  t.equal(withProblem.length, 1, 'the others serve');
+
+  rmSync(join(disk, 'filler'));
+  await eventually('it serves again', () => running.problem() === undefined);
 });
 
 t.test("etcd's metrics show round trips, a lost member, and writes without a quorum", async (t) => {
