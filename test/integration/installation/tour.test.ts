@@ -84,6 +84,9 @@ await t.test('describe, logs and exec', async (t) => {
     await node.kubectl(['exec', '-i', pod, '--', 'sh', '-c', 'cat; exit 0'], { input: 'through stdin' }),
     'through stdin',
   );
+  const count = 'exec > /dev/shm/count; sleep 0.2; wc -c; cat /dev/shm/count >&2';
+  const counted = await node.tryKubectl(['exec', '-i', pod, '--', 'sh', '-c', count], { input: 'x'.repeat(1e6) });
+  t.match(counted, { code: 0, stderr: /^1000000$/m }, 'a command that closes its output gets all input');
   const long = 'x y'.repeat(30_000);
   t.ok((await node.kubectl(['exec', pod, '--', 'echo', long])) === `${long}\n`, 'a long command line');
   const failed = await node.tryKubectl(['exec', pod, '--', 'sh', '-c', 'exit 7']);
