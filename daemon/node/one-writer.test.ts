@@ -1,10 +1,12 @@
 // Workloads whose only pod writes data, with the real admission, controllers, scheduler and kubelet.
+
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ContainerState } from '../../proto/generated/cri/runtime/v1/api.ts';
 import { componentsAnnotation } from '../apimachinery/balsa/component-report.ts';
 import { isPodActive, isPodReady } from '../apimachinery/conditions.ts';
+import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Resource } from '../apimachinery/resource.ts';
 import { type PodFields, podSpec, podTemplate, workload } from '../apimachinery/testing/objects.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
@@ -188,6 +190,23 @@ t.test(
     t.same(db.log, [...inTurn, 'stop', 'start']);
   },
 );
+
+t.test('a held pod leaves the room on its node and in its quota to others', async (t) => {
+  const db = await site();
+  await client.create(r.resourcequotas, { metadata: db.key, spec: { hard: { pods: '2' } } });
+  await eventually('the quota', async () => (await client.get(r.resourcequotas, db.key)).status?.used);
+  const { status } = await client.get(r.nodes, { name: 'n1' });
+  const requests = { memory: String(Math.floor(unitsOf(status?.allocatable?.['memory']) * 0.4)) };
+  await db.create({}, { requests });
+  await db.change({ requests, image: 'app:typo' });
+  await db.waits(/ErrImagePull|ImagePullBackOff/);
+
+  const create = (name: string) =>
+    client.create(r.pods, { metadata: { ...db.key, name }, spec: podSpec({ requests }) });
+  await create('other');
+  await db.podThat('the other pod runs', (pod) => pod.metadata.name === 'other' && isPodReady(pod));
+  await t.rejects(create('third'), /exceeded quota/);
+});
 
 t.test('a rollback while the old pod stops starts that version again, after it', async (t) => {
   const db = await site();

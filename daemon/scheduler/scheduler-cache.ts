@@ -124,11 +124,14 @@ export class SchedulerCache {
     return count;
   }
 
-  /** Runs `decide` without the pods that never run at the same time as this one. It must be synchronous. */
+  /**
+   * Runs `decide`, which must be synchronous, without the pods that never run at the same time as this one. It also leaves
+   * out other held pods whose room their predecessors keep, or a mistyped tag would take that room twice.
+   */
   withoutThoseTakingTurns(pod: Pod, decide: () => void): void {
     const absent = (isHeld(pod) ? this.#pods.keys() : this.#held.values())
       .map((uid) => this.#pods.get(uid)!)
-      .filter(({ info }) => takeTurns(pod, info.pod))
+      .filter((placed) => takeTurns(pod, placed.info.pod) || this.#isCovered(placed))
       .toArray();
     for (const { info } of absent) this.#remove(info.uid);
     try {
@@ -136,6 +139,16 @@ export class SchedulerCache {
     } finally {
       for (const { info, nodeName, assumed } of absent) this.#place(info, nodeName, assumed);
     }
+  }
+
+  #isCovered({ info, nodeName }: Placed): boolean {
+    if (!this.#held.has(info.uid)) return false;
+    const demands = ({ pod: { spec }, hostPorts, claims }: PodInfo) => [
+      [...(spec.initContainers ?? []), ...spec.containers].map(({ resources }) => resources),
+      [spec.resources, spec.overhead, spec.priority, hostPorts, claims],
+    ];
+    const neighbours = this.#infoOf(nodeName).pods.values();
+    return neighbours.some((other) => takeTurns(info.pod, other.pod) && equalJson(demands(info), demands(other)));
   }
 
   /** Takes back what `assume` did; a no-op once the API has confirmed it. */

@@ -1,16 +1,14 @@
-import { startsAfterAnnotation } from '../../apimachinery/balsa/predecessors.ts';
-import { isHeld, successorOf, takeTurns } from '../../apimachinery/balsa/successors.ts';
-import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
-import { parseQuantity, zeroQuantity } from '../../apimachinery/quantity.ts';
+import { parseQuantity, type Quantity, zeroQuantity } from '../../apimachinery/quantity.ts';
 import { hasPodResources, inScope, isAbout, type Usage, usageOf } from '../../apimachinery/quota-usage.ts';
-import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal } from './admission.ts';
+import { sharedUsage, whyHoldStays } from './quota-of-successors.ts';
 
 /** Updates that can use more than before, or come into another scope; those of other kinds cannot. */
 const growing: ReadonlySet<string> = new Set([
@@ -41,31 +39,26 @@ export function resourceQuota(registry: () => Registry, self: WriteRequest): Adm
       const quotas = registry().require('', 'v1', 'resourcequotas');
       const found = registry().hub.cacheOf(quotas).list(namespace);
       if (found.length === 0) return;
-      const neighbours = (): Pod[] =>
-        registry()
-          .hub.cacheOf(registry().require('', 'v1', 'pods'))
-          .list(namespace)
-          .map(({ object }) => object as Pod);
-      if (target === 'pods' && operation === 'UPDATE')
-        checkHold(
-          request,
-          found.map(({ object }) => object as ResourceQuota),
-          neighbours,
-        );
-      const partner =
-        target === 'pods' && operation === 'CREATE' ? partnerOf(request.object as Pod, neighbours) : undefined;
+
+      const neighbours = (): Pod[] => cachedPods(registry(), namespace);
+      if (target === 'pods' && operation === 'UPDATE') {
+        const all = found.map(({ object }) => object as ResourceQuota);
+        const problem = whyHoldStays(request.object as Pod, request.old as Pod, all, neighbours);
+        if (problem !== undefined) throw refusal({ row, name: request.name, object: request.object }, problem);
+      }
+
       await quotaWrites.run(namespace, async () => {
         const concerned = found.filter(({ object }) => concerns(request, object as ResourceQuota));
         // Where one of several refuses, none is to be charged.
         if (concerned.length > 1) {
           for (const { name } of concerned) {
             const { object } = await registry().reads.get(quotas, namespace, name);
-            charged(request, object as ResourceQuota, partner);
+            charged(request, object as ResourceQuota, neighbours);
           }
         }
         for (const { name } of concerned) {
           const place = { row: quotas, namespace, name, subresource: 'status' };
-          const charge = (quota: KubernetesObject) => charged(request, quota as ResourceQuota, partner);
+          const charge = (quota: KubernetesObject) => charged(request, quota as ResourceQuota, neighbours);
           await registry().writes.update(place, charge, { ...self, dryRun: request.dryRun });
         }
       });
@@ -73,38 +66,10 @@ export function resourceQuota(registry: () => Registry, self: WriteRequest): Adm
   };
 }
 
-/**
- * The pod that never runs at the same time as the new one, so that the quota needs room for only one of them. Both are
- * charged, which keeps the excess to one pod.
- */
-function partnerOf(pod: Pod, neighbours: () => Pod[]): Pod | undefined {
-  if (pod.metadata.annotations?.[startsAfterAnnotation] === undefined) return undefined;
-  return neighbours().find((other) => !isPodTerminal(other) && takeTurns(pod, other));
+function cachedPods(registry: Registry, namespace: string): Pod[] {
+  const cache = registry.hub.cacheOf(registry.require('', 'v1', 'pods'));
+  return cache.list(namespace).map(({ object }) => object as Pod);
 }
-
-/** A user can write the annotation that holds a pod. So a pod is released only into room that the quota really has. */
-function checkHold(request: AdmissionRequest, quotas: readonly ResourceQuota[], neighbours: () => Pod[]): void {
-  const { row, name, object } = request;
-  const [pod, old] = [object as Pod, request.old as Pod];
-  if (successorOf(pod) === successorOf(old)) return;
-  if (successorOf(pod) !== undefined) throw refusal({ row, name, object }, 'only a new pod can be held as a successor');
-
-  const running = neighbours().filter(
-    (other) => other.metadata.name !== name && !isHeld(other) && !isPodTerminal(other),
-  );
-  for (const quota of quotas) {
-    const usages = running.map((other) => usageIn(quota, row.handle, other));
-    for (const [key, amount] of usageIn(quota, row.handle, pod)) {
-      const hard = quota.status?.hard?.[key];
-      const total = usages.reduce((sum, usage) => sum.add(usage.get(key) ?? zeroQuantity), amount);
-      if (hard !== undefined && total.compare(parseQuantity(hard)) > 0)
-        throw refusal({ row, name, object }, `exceeded quota: ${quota.metadata.name}, limited: ${key}=${hard}`);
-    }
-  }
-}
-
-const usageIn = (quota: ResourceQuota, resource: Resource, object: KubernetesObject | undefined): Usage =>
-  object !== undefined && inScope(quota.spec, resource, object) ? usageOf(resource, object, new Date()) : new Map();
 
 /** Names that the quota limits and that speak of the resource. */
 function restricted({ row }: AdmissionRequest, quota: ResourceQuota): string[] {
@@ -130,9 +95,12 @@ function concerns(request: AdmissionRequest, quota: ResourceQuota): boolean {
 /** Returns the usage that the write adds to the quota. */
 function claimOf({ row, object, old }: AdmissionRequest, quota: ResourceQuota): Usage {
   const { handle } = row;
+  const now = new Date();
   const claim: Usage = new Map();
-  const before = usageIn(quota, handle, old);
-  for (const [name, amount] of usageIn(quota, handle, object)) {
+  if (object === undefined || !inScope(quota.spec, handle, object)) return claim;
+  const before =
+    old === undefined || !inScope(quota.spec, handle, old) ? new Map<string, Quantity>() : usageOf(handle, old, now);
+  for (const [name, amount] of usageOf(handle, object, now)) {
     if (quota.status?.hard?.[name] === undefined) continue;
     const more = amount.sub(before.get(name) ?? zeroQuantity);
     if (more.compare(zeroQuantity) > 0) claim.set(name, more);
@@ -140,7 +108,7 @@ function claimOf({ row, object, old }: AdmissionRequest, quota: ResourceQuota): 
   return claim;
 }
 
-function charged(request: AdmissionRequest, quota: ResourceQuota, partner: Pod | undefined): ResourceQuota {
+function charged(request: AdmissionRequest, quota: ResourceQuota, neighbours: () => Pod[]): ResourceQuota {
   const { row, name, object } = request;
   const refuse = (why: string) => refusal({ row, name, object }, why);
   const quotaName = quota.metadata.name!;
@@ -153,11 +121,14 @@ function charged(request: AdmissionRequest, quota: ResourceQuota, partner: Pod |
     throw refuse(`status unknown for quota: ${quotaName}, resources: ${names.join(',')}`);
   }
   const claim = claimOf(request, quota);
-  const shared = usageIn(quota, row.handle, partner);
-  const exceeded = [...claim.keys()].filter((key) => {
-    const limit = parseQuantity(hard[key]!).add(shared.get(key) ?? zeroQuantity);
-    return parseQuantity(used[key]!).add(claim.get(key)!).compare(limit) > 0;
-  });
+  const exceeds = (key: string, shared = zeroQuantity): boolean =>
+    parseQuantity(used[key]!).add(claim.get(key)!).compare(parseQuantity(hard[key]!).add(shared)) > 0;
+  let exceeded = [...claim.keys()].filter((key) => exceeds(key));
+  if (exceeded.length > 0 && row.handle.resource === 'pods' && row.handle.group === '') {
+    const others = neighbours().filter(({ metadata }) => metadata.name !== name);
+    const shared = sharedUsage(quota, [...others, object as Pod]);
+    exceeded = exceeded.filter((key) => exceeds(key, shared.get(key)));
+  }
   if (exceeded.length > 0) {
     exceeded.sort();
     const list = (amountOf: (key: string) => string) => exceeded.map((key) => `${key}=${amountOf(key)}`).join(',');

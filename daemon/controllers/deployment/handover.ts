@@ -3,7 +3,7 @@
 // One set at a time, the incumbent, may run a pod. The new set stands by: it has the successor's annotation, so its pod is
 // held. When that pod is prepared, the incumbent is emptied, and only then the new set loses the annotation.
 import { allowsOnePod } from '../../apimachinery/balsa/run-twice.ts';
-import { canBeHeld, successorOf } from '../../apimachinery/balsa/successors.ts';
+import { canBeHeld, isHeld, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { hasStarted } from '../../apimachinery/claim-users.ts';
 import { isPodActive } from '../../apimachinery/conditions.ts';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
@@ -63,7 +63,8 @@ export function planHandover(
   const newPods = controlledBy(pods, newSet.metadata.uid ?? '').filter(isPodActive);
   if (standsBy(newSet)) {
     if (successorOf(newSet) !== incumbent.metadata.uid || replicasOf(newSet) !== 1) return [emptied(newSet)];
-    const isDue = deployment.spec.paused !== true && newPods.some((pod) => canTakeOver(pod, nodes));
+    // If a webhook or a user has removed the pod's annotation, the old pod cannot stop soon enough.
+    const isDue = newPods.some((pod) => !isHeld(pod) || (deployment.spec.paused !== true && canTakeOver(pod, nodes)));
     return isDue ? [...incumbents.map(emptied), promoted] : [];
   }
 

@@ -1,7 +1,9 @@
+import { startsAfterAnnotation } from '../../apimachinery/balsa/predecessors.ts';
 import { isHeld } from '../../apimachinery/balsa/successors.ts';
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
+import { retry } from '../../lib/retry.ts';
 import type { LocalPathGuard } from '../../local-path/node/index.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import { uidOf } from '../container/labels.ts';
@@ -143,6 +145,12 @@ const failedUnmountWarner =
     if (pod !== undefined && !signal?.aborted) events.pod(pod, 'Warning', 'FailedUnmount', message);
   };
 
+/** A pod's end is reported before its volumes are unmounted, so its successor may come a moment too early. */
+function afterPredecessor(pod: Pod, signal: AbortSignal | undefined, acquire: () => Promise<void>): Promise<void> {
+  if (pod.metadata.annotations?.[startsAfterAnnotation] === undefined) return acquire();
+  return retry(acquire, { intervalMs: 50, timeoutMs: 5000, ...(signal && { signal }) });
+}
+
 export function createVolumeManager(
   paths: KubeletPaths,
   sources: VolumeSources,
@@ -196,8 +204,8 @@ export function createVolumeManager(
         checkVolumeMode(pod, volume.name, persistent);
         await checkFirstMount(node, pod, { claim, persistent }, warn);
       }
-      if (claim?.spec?.accessModes?.includes('ReadWriteOncePod'))
-        await singleWriters.acquire(name, uidOf(pod), shared.isRunning === true, directoryOf);
+      const acquire = () => singleWriters.acquire(name, uidOf(pod), shared.isRunning === true, directoryOf);
+      if (claim?.spec?.accessModes?.includes('ReadWriteOncePod')) await afterPredecessor(pod, shared.signal, acquire);
       const verify = await admit(guards, pod, volume, claim && persistent && { claim, persistent }, shared);
       const request = { ...shared, pod, volume, claim, persistent, directory, sources, paths, warn };
       const mounted = await directories.run(directory, async () => {
