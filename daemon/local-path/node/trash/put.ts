@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
+import { makeRoom } from '../../../host/trash-space.ts';
 import { isolatedFiles } from '../../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { claimRecordAnnotation } from '../../rules/claim-record.ts';
@@ -22,6 +23,9 @@ import {
   whileInTrash,
   writeEntry,
 } from './entries.ts';
+
+/** Enough for an entry's directories and its record. */
+const entryBytes = 2 ** 20;
 
 export interface TrashHost {
   readonly client: ApiClient;
@@ -84,6 +88,7 @@ export async function addEntry(
   const directory = entryDirectory(parent, entry.id);
 
   await recordParent(dataDir, order.place);
+  await makeRoom(parent, entryBytes);
   try {
     await whileInTrash(directory, signal, async () => {
       await files.mkdir(directory, { recursive: true, mode: 0o700 });
@@ -93,7 +98,7 @@ export async function addEntry(
     });
   } catch (error) {
     const isFull = ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
-    // Older entries are about to give way, and the next attempt has their space.
+    // Older entries give way first, and the next attempt has their space.
     if (!isFull || (await entryDirectoriesIn(parent, signal)).some((other) => other !== directory)) throw error;
     return false;
   } finally {
