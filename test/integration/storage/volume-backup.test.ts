@@ -297,11 +297,19 @@ await t.test('the claims of a pod are restored together', async (t) => {
 
 // Last, because the node goes on reporting a full disk for a while.
 await t.test('--force restores into a new claim from the space that is kept for pods', async (t) => {
-  // The reserve of this disk is 1% of it, which holds the backup once.
-  const { bavail, bsize, blocks } = statfsSync(disk);
   const filler = join(disk, 'filler');
-  execFileSync('fallocate', ['-l', String(Math.round((bavail - blocks * 0.009) * bsize)), filler]);
+  // The reserve of this disk is 1% of it, which holds the backup once.
+  function fill(): void {
+    rmSync(filler, { force: true });
+    const { bavail, bsize, blocks } = statfsSync(disk);
+    execFileSync('fallocate', ['-l', String(Math.round((bavail - blocks * 0.009) * bsize)), filler]);
+  }
+  fill();
   t.teardown(() => rmSync(filler));
+  // This waits for the claims that were deleted a moment ago.
+  await volume('trash', '-A');
+  await eventually('the trash has given way', () => readdirSync(join(disk, '.balsa-trash')).length === 0, 60_000);
+  fill();
 
   await node.apply(claimFrom('tight', backup.id));
   const advice =
