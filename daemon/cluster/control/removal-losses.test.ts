@@ -4,6 +4,7 @@ import { controlPlaneLabel } from '../../apimachinery/node-roles.ts';
 import { node, pod } from '../../apimachinery/testing/objects.ts';
 import { configmaps, nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
+import { trashAnnotation } from '../../local-path/rules/trash.ts';
 import { orphansAnnotation } from '../../local-path/rules/volume.ts';
 import { removeNode } from './node-removal.ts';
 
@@ -109,12 +110,12 @@ t.test('pods and files that would not come back stop the removal of a running no
   const situation = {
     isServer: true,
     pods: [pod('bare', { nodeName: 'leaving', volumes, containers })],
-    annotations: { [orphansAnnotation]: JSON.stringify(['/v/pvc-1_shop_db']) },
+    annotations: { [orphansAnnotation]: JSON.stringify(['/v/pvc-1_shop_db']), [trashAnnotation]: 't1234567' },
     backupDirectory: '/backups',
   };
   const { flags, text } = await remove(situation);
-  t.strictSame(flags, ['--force', '--delete-emptydir-data', '--yes', '--leave-volumes', '--yes']);
-  t.match(text, /no controller.*emptyDir volume work.*hostPath \/srv\/data.*pvc-1_shop_db.*\/backups/s);
+  t.strictSame(flags, ['--force', '--delete-emptydir-data', '--yes', '--leave-volumes', '--leave-volumes', '--yes']);
+  t.match(text, /no controller.*emptyDir volume work.*hostPath \/srv\/data.*pvc-1_shop_db.*trash.*\/backups/s);
 
   t.strictSame((await remove({ ...situation, accepted: flags.slice(0, 2) })).flags, flags.slice(2));
   t.ok((await remove({ ...situation, accepted: text.split('\n') })).goesOn, 'the user has answered for each');

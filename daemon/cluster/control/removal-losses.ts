@@ -1,9 +1,11 @@
 // What a cluster loses with a node, besides the volumes that it has PersistentVolumes for.
+
 import type { RemoveNodeStep } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import { type DepartureLoss, drainLosses, hostPathLosses } from '../../apimachinery/balsa/pod-losses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { trashAnnotation } from '../../local-path/rules/trash.ts';
 import { orphansOf } from '../../local-path/rules/volume.ts';
 import { retryOnSlowStore } from '../store-retry.ts';
 import { podsToEvict } from './node-obstacles.ts';
@@ -27,9 +29,18 @@ function orphanLosses(node: Node): DepartureLoss[] {
   return paths.length === 0 ? [] : [{ text, flag: '--leave-volumes' }];
 }
 
+function trashLosses({ metadata }: Node): DepartureLoss[] {
+  const text = 'the files in its trash can no longer be restored: see balsactl volume trash -A';
+  return metadata.annotations?.[trashAnnotation] ? [{ text, flag: '--leave-volumes' }] : [];
+}
+
 export async function fileLosses(client: ApiClient, name: string, node: Node | undefined): Promise<DepartureLoss[]> {
   const evicted = await retryOnSlowStore(() => podsToEvict(client, name));
-  return [...drainLosses(evicted), ...hostPathLosses(evicted), ...(node ? orphanLosses(node) : [])];
+  return [
+    ...drainLosses(evicted),
+    ...hostPathLosses(evicted),
+    ...(node ? [...orphanLosses(node), ...trashLosses(node)] : []),
+  ];
 }
 
 export const repositoryLoss = (directory: string): DepartureLoss => ({

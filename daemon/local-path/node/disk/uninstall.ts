@@ -6,6 +6,7 @@ import { stagingName } from '../../rules/operation.ts';
 import { trashName } from '../../rules/trash.ts';
 import { parseDirectoryName } from '../../rules/volume.ts';
 import { snapshotsName } from '../reading/paths.ts';
+import { entryDirectoriesIn } from '../trash/entries.ts';
 import { defaultEntries, exists, volumeDirectories } from './directories.ts';
 import { identitiesName, identityFile, rememberedBackupsFile } from './identity.ts';
 import { imagesName } from './image.ts';
@@ -19,6 +20,9 @@ export interface VolumePlan {
 
 const isVolume = (path: string): boolean =>
   !path.split('/').some((name) => [identitiesName, stagingName, imagesName, snapshotsName].includes(name));
+
+const isEmptyTrash = async (path: string): Promise<boolean> =>
+  basename(path) === trashName && (await entryDirectoriesIn(dirname(path))).length === 0;
 
 /**
  * Decides which volumes `--clean` deletes. `root` is the real path of the data directory. Volumes outside that
@@ -43,7 +47,10 @@ export async function planVolumes(root: string, keepAll: boolean): Promise<Volum
   const kept = [...paths].filter(stays);
   for (const identity of [...kept.map(identityFile), ...kept.map(rememberedBackupsFile)])
     if (isBelow(identity, root) && (await exists(identity))) kept.push(identity);
-  return { deleted: [...paths].filter((path) => !stays(path) && isVolume(path)), kept };
+
+  const deleted: string[] = [];
+  for (const path of paths) if (!stays(path) && isVolume(path) && !(await isEmptyTrash(path))) deleted.push(path);
+  return { deleted, kept };
 }
 
 function describe(path: string): string {
