@@ -49,6 +49,7 @@ export const notFollowed: Readonly<Record<string, string>> = {
     "it is advised under disk pressure, and the nodes share the host's disk; cordoned-target runs it",
   'balsactl volume remove': needsDrbd,
   'balsactl volume restore': 'the rigs for backups and volumes follow it',
+  'balsactl volume trash': 'it only lists the trash',
   'balsactl volume use-copy': needsDrbd,
   'balsactl volume use-copy --node': needsDrbd,
   'balsad --move-to-etcd': needsEtcd,
