@@ -53,13 +53,14 @@ t.test('one setting backs up a volume and the cluster, and shows no secret', asy
   // This session ends when the setting is in use, or with an error if the API server or the kubelet restarts.
   const session = node.tryKubectl(['exec', 'deploy/data', '--', 'sh', '-c', 'until rm /data/set; do sleep 0.2; done']);
   writeFileSync(file, `repository: ${repository.location}\npassword: ${repository.password}\nschedule: 1d\nkeep: 1\n`);
-  t.match(await node.balsactl('config', 'set', `backup-config=${file}`), {
+  t.match(await node.balsactl('config', 'set', `backup-config=${file}`, 'history-retention=48h'), {
     code: 0,
     stdout: /changed for the cluster\n?$/,
   });
   await inVolume(node, 'data', 'touch set');
   t.match(await session, { code: 0 }, 'the setting has broken off no exec session');
   t.notMatch((await node.balsactl('status')).stdout, warning);
+  t.match(await node.balsactlOutput('history', 'pvc/data'), 'at most 48h');
   const state = await until('the restore test has ended', async () => {
     const state = await readState();
     return state.restore !== undefined && state;
