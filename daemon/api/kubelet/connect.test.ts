@@ -91,7 +91,7 @@ kubelet.on('upgrade', (request, socket) => {
     return;
   }
   socket.write(
-    `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${request.headers.upgrade}\r\nX-Stream-Protocol-Version: v4.channel.k8s.io\r\n\r\n${request.url}\n`,
+    `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${request.headers.upgrade}\r\nX-Stream-Protocol-Version: v3.channel.k8s.io\r\n\r\n${request.url}\n`,
   );
   socket.pipe(socket);
 });
@@ -185,13 +185,13 @@ t.test('upgraded connections pass through both ways', async (t) => {
     upgrade(
       `${pods}/p/exec?container=one&command=ls&command=-l&stdout=true&stderr=true`,
       'SPDY/3.1',
-      'X-Stream-Protocol-Version: v4.channel.k8s.io\r\n',
+      'X-Stream-Protocol-Version: v3.channel.k8s.io\r\n',
     ),
     'echo me',
     'echo me',
   );
   t.match(text, /^HTTP\/1\.1 101 Switching Protocols\r\n/);
-  t.match(text, /X-Stream-Protocol-Version: v4\.channel\.k8s\.io/);
+  t.match(text, /X-Stream-Protocol-Version: v3\.channel\.k8s\.io/);
   t.match(text, '/exec/default/p/one?output=1&error=1&command=ls&command=-l');
   t.match(text, /echo me$/);
   const forward = await raw(upgrade(`${pods}/p/portforward`, 'SPDY/3.1'), '/portForward/default/p\n');

@@ -150,7 +150,7 @@ export class Connector {
         tty: passed.has('tty'),
       });
     } else {
-      await passUpgrade(exchange, { ...upstream, answerHeaders: streamHeaders });
+      await passUpgrade(exchange, { ...upstream, answerHeaders: streamHeaders, isCommand: true });
     }
   }
 

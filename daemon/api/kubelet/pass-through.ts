@@ -14,6 +14,7 @@ import { goNetworkError } from '../http/network-error.ts';
 import { auditIdOf, commonHeaders, sendText } from '../http/response.ts';
 import { internalError, serviceUnavailable } from '../status-errors.ts';
 import { type ProxiedPlace, proxiedUrl, redirectWithin, withProxiedLinks } from './proxied-links.ts';
+import { joinSpdyCommand, statusProtocol } from './spdy-command.ts';
 
 /** Where a request is passed on to. */
 export interface Upstream {
@@ -32,6 +33,8 @@ export interface Upstream {
   readonly redirects?: 'refused' | 'within-place';
   /** Matches the names of the answer's headers that are passed on. Default: all. */
   readonly answerHeaders?: RegExp;
+  /** Set for `exec` and `attach`. */
+  readonly isCommand?: true;
 }
 
 /** Headers of one connection, not of the message (RFC 9110), and what says who the client is to us and no one else. */
@@ -266,9 +269,10 @@ export function passUpgrade(exchange: Exchange, upstream: Upstream): Promise<voi
       exchange.switched();
       outgoing.detachSocket(client);
       client.write(responseHead(response, upstream));
-      if (remoteHead.length > 0) client.write(remoteHead);
-      if (head.length > 0) remote.write(head);
-      join(client, remote, resolve);
+      if (remoteHead.length > 0) remote.unshift(remoteHead);
+      if (head.length > 0) client.unshift(head);
+      const isSpdyCommand = upstream.isCommand && response.headers['x-stream-protocol-version'] === statusProtocol;
+      (isSpdyCommand ? joinSpdyCommand : join)(client, remote, resolve);
     });
     exchange.socket.on('close', () => request.destroy());
     request.end();

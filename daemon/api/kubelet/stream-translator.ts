@@ -2,8 +2,9 @@ import type { RawData, WebSocket } from 'ws';
 import { SpdyConnection, type SpdyStream } from '../../transport/spdy/connection.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { acceptWebSocket } from '../http/websocket.ts';
-import { internalError, toApiError } from '../status-errors.ts';
+import { toApiError } from '../status-errors.ts';
 import { dialSpdy, type Upstream } from './pass-through.ts';
+import { lostConnectionStatus, statusProtocol } from './spdy-command.ts';
 
 /** Channels in messages, and a message that closes one of them: what SPDY's half-close is there. */
 export const channelProtocol = 'v5.channel.k8s.io';
@@ -31,7 +32,7 @@ export async function translateStreams(exchange: Exchange, upstream: Upstream, s
   client.send(Buffer.from([streams.stdout ? channels.stdout : streams.stderr ? channels.stderr : channels.error]));
   client.pause();
   try {
-    const { socket, head } = await dialSpdy(upstream, 'v4.channel.k8s.io', exchange.socket);
+    const { socket, head } = await dialSpdy(upstream, statusProtocol, exchange.socket);
     const connection = new SpdyConnection(socket, head);
     client.on('close', () => connection.close());
     connect(client, connection, streams);
@@ -52,7 +53,7 @@ function connect(client: WebSocket, connection: SpdyConnection, streams: Command
   let hasStatus = false;
   const closed = (): void => {
     if (--open > 0) return;
-    if (!hasStatus) sendStatus(client, internalError('the connection to the container was lost').status);
+    if (!hasStatus) sendStatus(client, lostConnectionStatus());
     client.close(1000);
   };
   const outgoing = (name: 'stdout' | 'stderr' | 'error'): void => {

@@ -1,51 +1,10 @@
-import { type Duplex, Transform } from 'node:stream';
+import type { Duplex } from 'node:stream';
+import { control, type Frame, frameFilter } from '../../transport/spdy/frames.ts';
 import { messagePatterns } from '../message-patterns.ts';
 
-const headBytes = 8;
-const flagFin = 1;
-const control = { synStream: 1, rstStream: 3, ping: 6 } as const;
 /** After this long without output, none is left in the runtime's socket. */
 const quietMs = 2000;
 const maxErrorBytes = 1024;
-
-interface Frame {
-  readonly bytes: Buffer;
-  readonly body: Buffer;
-  /** Undefined for a data frame. */
-  readonly type: number | undefined;
-  readonly stream: number;
-  readonly isFinal: boolean;
-}
-
-function parseFrame(bytes: Buffer): Frame {
-  const body = bytes.subarray(headBytes);
-  const type = bytes[0]! & 0x80 ? bytes.readUInt16BE(2) : undefined;
-  const id = type === undefined ? bytes : body;
-  return { bytes, body, type, stream: id.length < 4 ? 0 : id.readUInt32BE(0), isFinal: (bytes[4]! & flagFin) !== 0 };
-}
-
-/** Passes on the frames that `keep` accepts, each as one chunk. */
-function frameFilter(keep: (frame: Frame) => boolean): Transform {
-  let chunks: Buffer[] = [];
-  let missing = headBytes;
-  const lengthOf = (bytes: Buffer): number => headBytes + (bytes.length < headBytes ? 0 : bytes.readUIntBE(5, 3));
-  return new Transform({
-    transform(chunk: Buffer, _, done) {
-      chunks.push(chunk);
-      missing -= chunk.length;
-      if (missing > 0) return done();
-      let rest = Buffer.concat(chunks);
-      while (rest.length >= lengthOf(rest)) {
-        const frame = parseFrame(rest.subarray(0, lengthOf(rest)));
-        if (keep(frame)) this.push(frame.bytes);
-        rest = rest.subarray(frame.bytes.length);
-      }
-      chunks = [rest];
-      missing = lengthOf(rest) - rest.length;
-      done();
-    },
-  });
-}
 
 /**
  * Relays a SPDY session between a client and the runtime, unchanged but for two kinds of frames:

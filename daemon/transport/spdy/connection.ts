@@ -1,13 +1,9 @@
 import type { Duplex } from 'node:stream';
+import { control, dataFrameHead, flagFin, headBytes, synStreamBytes } from './frames.ts';
 import { HeaderReader, HeaderWriter, type SpdyHeaders } from './headers.ts';
 
 const version = 3;
 const controlBit = 0x80;
-const flagFin = 1;
-const control = { synStream: 1, synReply: 2, rstStream: 3, ping: 6, goAway: 7 } as const;
-const headBytes = 8;
-/** What comes before the headers of a new stream. */
-const synStreamBytes = 10;
 /** A frame's length has 24 bits; smaller ones let streams take turns. */
 const maxDataBytes = 32 * 1024;
 /** Runtimes send frames of 32 KiB. A frame is held whole, and copied for each chunk that adds to it. */
@@ -114,12 +110,8 @@ export class SpdyConnection {
 
   #data(id: number, flags: number, data: Buffer): boolean {
     if (!this.#socket.writable) return true;
-    const head = Buffer.alloc(headBytes);
-    head.writeUInt32BE(id, 0);
-    head.writeUInt32BE(data.length, 4);
-    head[4] = flags;
     this.#socket.cork();
-    this.#socket.write(head);
+    this.#socket.write(dataFrameHead(id, flags, data.length));
     const ready = this.#socket.write(data);
     this.#socket.uncork();
     return ready;
