@@ -149,7 +149,7 @@ await t.test('one command restores the cluster on another machine', options, asy
   t.match(stdout, /default.db: backup \w{8} .* may have later writes/);
   t.match(
     stdout,
-    /default.cache +\S+ +none +stays\ndefault.db +\S+ +\w{8} +\w+ +\w+ +restore here\ndefault.files .* stays/,
+    /default.cache +\S+ +none +stays\n(default.copy .*\n)?default.db +\S+ +\w{8} +\w+ +\w+ +restore here\ndefault.files .* stays/,
   );
   await spare.start();
   const withEvents = async (error: Error) => {
