@@ -11,7 +11,7 @@ export interface HostPort {
 /** Whether an init container keeps running beside the others. */
 export const isSidecar = ({ restartPolicy }: Container): boolean => restartPolicy === 'Always';
 
-export function hostPortsOf(pod: Pod): HostPort[] {
+export function hostPortsOf(pod: Pick<Pod, 'spec'>): HostPort[] {
   const ports: HostPort[] = [];
   for (const container of [...pod.spec.containers, ...(pod.spec.initContainers ?? []).filter(isSidecar)]) {
     for (const port of container.ports ?? []) {

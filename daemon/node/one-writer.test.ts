@@ -208,6 +208,20 @@ t.test('a held pod leaves the room on its node and in its quota to others', asyn
   await t.rejects(create('third'), /exceeded quota/);
 });
 
+t.test('an only replica with a host port and no data is rolled out on its only node', async (t) => {
+  const broker = await site();
+  const container = { ports: [{ containerPort: 1883, hostPort: 1883 }], volumeMounts: [] };
+  await broker.create({}, { container, volumes: [] });
+  await broker.change({ container, volumes: [], image: 'app:typo' });
+  await broker.waits(/ErrImagePull|ImagePullBackOff/);
+  await broker.says(/^OneWriter .*has a host port/);
+  t.same(broker.log, ['start']);
+
+  await broker.change({ container, volumes: [], image: 'app:2' });
+  await broker.runsOnly('app:2');
+  t.same(broker.log, inTurn);
+});
+
 t.test('a rollback while the old pod stops starts that version again, after it', async (t) => {
   const db = await site();
   await db.create();

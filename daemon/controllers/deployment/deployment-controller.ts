@@ -7,6 +7,7 @@ import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { deployments, nodes, pods, replicasets } from '../../apimachinery/types/resources.ts';
+import { hasData } from '../../apimachinery/written-volumes.ts';
 import type { Informer } from '../../client/informer.ts';
 import { selecting, specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
@@ -190,8 +191,8 @@ class DeploymentController {
     await this.#resize(rollout.deployment, resizes);
 
     if (resizes.some((resize) => resize.successorOf !== undefined)) {
-      const order =
-        'The only replica writes to a volume, so its old pod stops before the new one starts. It serves until the new pod has a node and its images';
+      const cause = hasData(deployment.spec.template.spec) ? 'writes to a volume' : 'has a host port';
+      const order = `The only replica ${cause}, so its old pod stops before the new one starts. It serves until the new pod has a node and its images`;
       const optOut = whyNoSurge(deployment) === undefined ? `. ${oneWriterOptOut}` : '';
       this.#context.event(deployments, deployment, 'Normal', oneWriterReason, order + optOut);
     }

@@ -15,6 +15,8 @@ function updated(options: object, change: object): Pick<Setup, 'ask' | 'objects'
 }
 
 const apart = [{ topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'web' } } }];
+/** Otherwise an only replica with a host port stops before its successor starts. */
+const mayRunTwice = { 'balsa.io/fast-failover': 'true' };
 const relabelled = { labels: { app: 'web', version: '2' } };
 const unpullable = { container: { image: 'registry.example/web:2' }, simulate: { pullError: 'not found' } };
 const noRoom = { causes: ['Unschedulable', 'RolloutStuck'], says: /beside the old pods/ };
@@ -50,7 +52,7 @@ export const blockedRollouts: Record<string, Setup> = {
     ...noRoom,
   },
   'update-with-a-host-port': {
-    ...updated({ container: { ports: [{ containerPort: 80, hostPort: 8471 }] } }, relabelled),
+    ...updated({ container: { ports: [{ containerPort: 80, hostPort: 8471 }] }, annotated: mayRunTwice }, relabelled),
     ...noRoom,
   },
   'update-that-fits-nowhere': {
