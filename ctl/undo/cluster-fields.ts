@@ -14,6 +14,7 @@ import {
   storageProvisioner,
 } from '../../daemon/apimachinery/volume-match.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
+import { claimRecordAnnotation } from '../../daemon/local-path/rules/claim-record.ts';
 import {
   backupNamedBy,
   operationAnnotation,
@@ -90,6 +91,7 @@ const byKind: Readonly<Record<string, (old: ApiObject, present: ApiObject | unde
     ...(present ? [['spec', 'claimRef']] : ['uid', 'resourceVersion'].map((field) => ['spec', 'claimRef', field])),
     ...annotations(boundByController, deleteRequestAnnotation, makeRequestAnnotation),
     ...annotations(operationAnnotation, outcomesAnnotation, growRequestAnnotation, grownAnnotation),
+    ...annotations(claimRecordAnnotation),
     // A move has changed them, and only a move can.
     ...(present && localPathOf(present as PersistentVolume) ? below('spec', 'nodeAffinity', 'local', 'hostPath') : []),
     ...(present ? annotations(generationAnnotation) : []),

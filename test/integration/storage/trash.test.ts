@@ -111,6 +111,20 @@ await t.test('a claim that was created again on another node gets the old files 
   t.equal(await inVolume(server, 'wiki', 'cat rows'), 'pages\n');
 });
 
+await t.test('plain files are copied into a claim whose size is enforced', async (t) => {
+  await remove('wiki');
+  await server.apply(
+    claim('wiki', { size: '16Mi', storageClassName: 'sized', annotations: on(server) }),
+    deploymentWithClaim('wiki'),
+  );
+  await inVolume(server, 'wiki', 'true');
+
+  await balsactl('volume', 'restore', 'wiki', '--yes');
+  t.match(await inVolume(server, 'wiki', 'cat rows; grep " /data " /proc/mounts'), /^pages\n.* xfs /);
+  await remove('wiki');
+  for (const { id } of await trash('wiki')) await balsactl('volume', 'erase', id, '--yes');
+});
+
 await t.test('an erased entry is gone with its image, and an undo without files creates nothing', async (t) => {
   const images = join(dirname((await volumeOf(server, 'db')).path), '.balsa-images');
   await remove('db');

@@ -10,6 +10,7 @@ import { KeyedMutex } from '../../../lib/mutex.ts';
 import { isTrashId, type TrashEntry, trashName } from '../../rules/trash.ts';
 import { removeDirectory } from '../disk/backing.ts';
 import { defaultEntries, defaultVolumesDirectory, exists, recordedParents } from '../disk/directories.ts';
+import { closeImage, imageOf, mountImageOf } from '../disk/image.ts';
 
 export interface StoredEntry extends TrashEntry {
   /** The trash's `hoursOf` when the entry was made. */
@@ -125,6 +126,35 @@ export function whileInTrash<T>(
       readers.delete(directory),
     );
   });
+}
+
+/** Calls `read` with the path of an entry's files. An image is mounted meanwhile. */
+export function readFiles<T>(
+  entry: FoundEntry,
+  signal: AbortSignal,
+  read: (files: string, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const files = filesIn(entry.directory, entry);
+  return whileInTrash(entry.directory, signal, async (signal) => {
+    const image = await imageOf(files, signal);
+    try {
+      const problem = await mountImageOf(files, signal);
+      if (problem !== undefined) throw new Error(`${files} ${problem}`);
+      return await read(files, signal);
+    } finally {
+      if (image !== undefined) await closeImage(image);
+    }
+  });
+}
+
+const beingCopied = new Set<string>();
+
+/** The entry that a restore copies must not give way, least of all for that very copy. */
+export const isBeingCopied = (directory: string): boolean => beingCopied.has(directory);
+
+export function keptWhileCopied<T>(directory: string, copy: () => Promise<T>): Promise<T> {
+  beingCopied.add(directory);
+  return copy().finally(() => beingCopied.delete(directory));
 }
 
 /** Renames an entry out of the trash. Returns false if it is not there. */

@@ -9,11 +9,10 @@ import { staleLockMs } from '../../../restic/run-restic.ts';
 import type { TrashEntry, TrashJobName, TrashListing } from '../../rules/trash.ts';
 import { withGatewayRelay } from '../backup/gateway-relay.ts';
 import { openRepository } from '../backup/open-repository.ts';
-import { closeImage, imageOf, mountImageOf } from '../disk/image.ts';
 import { countLocalPath } from '../disk/measure.ts';
 import type { JobHost } from '../jobs/job.ts';
 import { mountsDirectory, wrapperFor } from '../reading/private-mount.ts';
-import { allEntries, eraseEntry, filesIn, findEntry, whileInTrash } from './entries.ts';
+import { allEntries, eraseEntry, findEntry, readFiles } from './entries.ts';
 
 export interface TrashJobContext extends JobHost {
   readonly id: string;
@@ -42,13 +41,14 @@ async function erase({ kubelet, dataDir, id, signal }: TrashJobContext): Promise
 }
 
 /** No pod can write to an entry, so it needs no hook, freeze or snapshot. */
-async function backUpFiles(context: TrashJobContext, files: string, usedBytes: number): Promise<BackupResult> {
+async function backUpFiles(context: TrashJobContext, files: string): Promise<BackupResult> {
   const { dataDir, nodeName, id: operation, signal } = context;
   const { repository, facts: given } = context.input as BackupInput;
   const { namespace = '', claim = '' } = given;
   const requester = { namespace, isScheduled: true, onQueued() {} };
   const options = { signal, dataDir, requester, lockTimeoutMs: staleLockMs, keepsLocks: true };
   const earlier = await openRepository(context, options);
+  const usedBytes = await countLocalPath(files, 'bytes', { signal, isLowPriority: true });
 
   const consistency = 'Stopped';
   const facts = { ...given, ...placeAfter(earlier, given), operation, consistency, usedBytes: String(usedBytes) };
@@ -69,18 +69,7 @@ async function backUp(context: TrashJobContext): Promise<BackupResult> {
   const entry = await findEntry(context.dataDir, context.id, context.signal);
   if (entry === undefined) throw new Error(`its trash has no entry ${context.id}`);
 
-  const files = filesIn(entry.directory, entry);
-  return whileInTrash(entry.directory, context.signal, async (signal) => {
-    const image = await imageOf(files, signal);
-    try {
-      const problem = await mountImageOf(files, signal);
-      if (problem !== undefined) throw new Error(`${files} ${problem}`);
-      const usedBytes = await countLocalPath(files, 'bytes', { signal, isLowPriority: true });
-      return await backUpFiles({ ...context, signal }, files, usedBytes);
-    } finally {
-      if (image !== undefined) await closeImage(image);
-    }
-  });
+  return readFiles(entry, context.signal, (files, signal) => backUpFiles({ ...context, signal }, files));
 }
 
 export const trashJobs: Readonly<Record<TrashJobName, (context: TrashJobContext) => Promise<unknown>>> = {

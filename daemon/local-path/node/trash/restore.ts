@@ -7,11 +7,11 @@ import { enforcesSize } from '../../rules/size.ts';
 import { requireFreeSpace, whileSpaceLasts } from '../copy/free-space.ts';
 import { backingOf, renameDirectory } from '../disk/backing.ts';
 import { exists } from '../disk/directories.ts';
-import { closeImage, imageOf, mountImageOf } from '../disk/image.ts';
+import { mountImageOf } from '../disk/image.ts';
 import { measureLocalPath } from '../disk/measure.ts';
 import type { JobContext } from '../jobs/job.ts';
 import { closeStaging, openStaging, prepareStaging, stagingOf } from '../jobs/staging.ts';
-import { filesIn, findEntry, parentOf, readEntry, takeEntry, whileInTrash } from './entries.ts';
+import { filesIn, findEntry, keptWhileCopied, parentOf, readEntry, readFiles, takeEntry } from './entries.ts';
 
 const copyTimeoutMs = 24 * 3_600_000;
 
@@ -25,26 +25,14 @@ async function canRename({ volume, operation, signal }: JobContext, files: strin
 }
 
 /** Fills the operation's directory with a copy. The entry stays in the trash. */
-function copyFiles(context: JobContext, files: string): Promise<void> {
-  return whileInTrash(dirname(files), context.signal, async (signal) => {
-    const image = await imageOf(files, signal);
-    try {
-      const problem = await mountImageOf(files, signal);
-      if (problem !== undefined) throw new Error(`${files} ${problem}`);
-      const size = await measureLocalPath(files, { signal });
-      await requireFreeSpace({ ...context, signal }, size);
-      const incoming = await openStaging(context, size.usedBytes);
-      await whileSpaceLasts({ ...context, signal }, (signal) =>
-        runProgram('cp', argv`-a --reflink=auto -- ${`${files}/.`} ${incoming}`, {
-          signal,
-          isTethered: true,
-          timeoutMs: copyTimeoutMs,
-        }),
-      );
-    } finally {
-      if (image !== undefined) await closeImage(image);
-    }
-  });
+async function copyFiles(context: JobContext, files: string): Promise<void> {
+  const size = await measureLocalPath(files, context);
+  await requireFreeSpace(context, size);
+  const incoming = await openStaging(context, size.usedBytes);
+  const options = { isTethered: true, timeoutMs: copyTimeoutMs };
+  await whileSpaceLasts(context, (signal) =>
+    runProgram('cp', argv`-a --reflink=auto -- ${`${files}/.`} ${incoming}`, { ...options, signal }),
+  );
 }
 
 export async function restoreFromTrash(context: JobContext): Promise<void> {
@@ -56,7 +44,9 @@ export async function restoreFromTrash(context: JobContext): Promise<void> {
 
     const files = filesIn(entry.directory, entry);
     if ((await exists(incoming, directory)) || !(await canRename(context, files))) {
-      await copyFiles(context, files);
+      await keptWhileCopied(entry.directory, () =>
+        readFiles(entry, signal, (files, signal) => copyFiles({ ...context, signal }, files)),
+      );
       return closeStaging(context);
     }
     await prepareStaging(context);

@@ -12,7 +12,7 @@ import { trashAnnotation } from '../../rules/trash.ts';
 import { localPathObject } from '../../rules/volume.ts';
 import { CopyFiles } from '../replication/copy-files.ts';
 import { trashCopy } from '../replication/trash-copy.ts';
-import { allEntries, eraseEntry, filesIn, hoursOf } from './entries.ts';
+import { allEntries, eraseEntry, filesIn, hoursOf, keptWhileCopied, readFiles } from './entries.ts';
 import { putInTrash } from './put.ts';
 import { Trash } from './trash.ts';
 
@@ -82,6 +82,17 @@ t.test('entries give way oldest first, and only while the shortage lasts', async
   t.equal(await trash.isGivingWay(host.dataDir, async () => true), true);
   await eventually('evictions may begin', async () => !(await trash.isGivingWay(host.dataDir, async () => true)));
   t.strictSame(await claims(), []);
+});
+
+t.test('the entry that a restore is copying does not give way, and is no free space', async (t) => {
+  const { host, put, entries, claims, newTrash } = setUp(t);
+  for (const name of ['wanted', 'other']) await put(name);
+  const [trash, { disk }] = [newTrash(), await freeSpaceAt(host.dataDir)];
+  const wanted = (await entries()).find(({ claim }) => claim === 'wanted');
+
+  const makeRoom = async () => [await trash.giveWay(disk, async () => true), (await trash.sizeOn(disk)).bytes];
+  t.strictSame(await keptWhileCopied(wanted.directory, () => readFiles(wanted, host.signal, makeRoom)), [false, 0]);
+  t.strictSame(await claims(), ['wanted']);
 });
 
 t.test('files that a repeated order deletes do not replace those of the first', async (t) => {

@@ -21,12 +21,12 @@ import {
   eraseEntry,
   filesIn,
   hoursOf,
+  isBeingCopied,
   isPartlyErased,
   parentOf,
   parentsWithTrash,
   readEntry,
   trashChanges,
-  whileInTrash,
   writeEntry,
 } from './entries.ts';
 import type { TrashHost } from './put.ts';
@@ -37,6 +37,8 @@ const keptHours = 7 * 24 + 1;
 /** How soon the trash of a disk that was mounted later is found, and an entry that could not be erased is tried again. */
 const rescanMs = 600_000;
 const scanWaitMs = 1000;
+/** Millions of files take minutes to measure. Until then they count as no space. */
+const measureWaitMs = 30_000;
 /** btrfs, XFS and ZFS show space as free a moment after it was freed. Without a pause, more entries would go than must. */
 const settle = { aboveBytes: 16 * 2 ** 20, ms: 2000 };
 
@@ -131,7 +133,7 @@ export class Trash implements TrashSpace {
 
   async sizeOn(disk: string): Promise<Record<DiskUnit, number>> {
     await this.#scan();
-    if (this.#erasableOn(disk).some(({ size }) => size === undefined)) await this.#measure();
+    if (this.#erasableOn(disk).some(({ size }) => size === undefined)) await within(measureWaitMs, this.#measure());
     return totalOf(this.#erasableOn(disk));
   }
 
@@ -169,7 +171,7 @@ export class Trash implements TrashSpace {
 
   #erasableOn(disk: string): Known[] {
     const isOnDisk = (entry: Known): boolean => entry.disk === disk || entry.disk.replace(/[/ ].*/, '') === disk;
-    return this.#entries.filter((entry) => isOnDisk(entry) && !entry.hasResisted);
+    return this.#entries.filter((entry) => isOnDisk(entry) && !entry.hasResisted && !isBeingCopied(entry.directory));
   }
 
   /** The disks of the kubelet's file systems, by their paths. */
@@ -212,7 +214,8 @@ export class Trash implements TrashSpace {
     let disk: string | undefined;
     for (const directory of await entryDirectoriesIn(parent, signal)) {
       const known = before.get(directory);
-      if (known?.id !== undefined || known?.hasResisted) {
+      // An entry without a size may have been measured while it was being made.
+      if (known !== undefined && (known.size?.usedBytes !== 0 || known.hasResisted)) {
         entries.push(known);
         continue;
       }
@@ -233,7 +236,7 @@ export class Trash implements TrashSpace {
     await countHour(parent, signal);
     const hours = await hoursOf(parent, signal);
     for (const entry of this.#entries)
-      if (parentOf(entry.directory) === parent && hours - entry.hour >= keptHours)
+      if (parentOf(entry.directory) === parent && hours - entry.hour >= keptHours && !isBeingCopied(entry.directory))
         await this.#erase(entry, 'it is a week old');
   }
 
@@ -254,12 +257,10 @@ export class Trash implements TrashSpace {
     const { logger, signal } = this.#options;
     return this.#measurements.run(async () => {
       for (const entry of this.#entries.filter(({ size }) => size === undefined))
-        entry.size = await whileInTrash(entry.directory, signal, (signal) => measure(entry.directory, signal)).catch(
-          (err: unknown) => {
-            logger.debug({ err, directory: entry.directory }, 'cannot measure an entry of the trash');
-            return { usedBytes: 0, inodesUsed: 0 };
-          },
-        );
+        entry.size = await measure(entry.directory, signal).catch((err: unknown) => {
+          logger.debug({ err, directory: entry.directory }, 'cannot measure an entry of the trash');
+          return { usedBytes: 0, inodesUsed: 0 };
+        });
     });
   }
 }
