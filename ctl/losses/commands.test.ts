@@ -69,7 +69,7 @@ type Replies = readonly (readonly [method: MethodDefinition<object, object>, res
 const option = { name: 'tls-san', value: 'a.example,b.example', source: 'cluster' };
 const settings: Replies = [
   [SettingsService.list, ListSettingsResponse.create({ options: [option] })],
-  [SettingsService.change, {}],
+  [SettingsService.change, { answers: [] }],
 ];
 const copyLoss = CopyResponse.create({ copyId: '1', losses: ['the copy on b has 3 writes that no other has'] });
 const backup = { claim: 'data', time: '2026-01-05T06:00:00Z' };

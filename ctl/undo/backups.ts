@@ -5,7 +5,12 @@ import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core
 import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
-import { groupRestoreCommand, groupSizeOf, lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
+import {
+  consistentAlternativeTo,
+  groupRestoreCommand,
+  groupSizeOf,
+  lastOfCompleteGroup,
+} from '../../daemon/restic/backup-groups.ts';
 import {
   BackupsClient,
   type ListBackupsResponse,
@@ -123,14 +128,23 @@ export async function trashedFilesOf(backups: UndoBackups | undefined, claim: Pe
 /** The shortest ID that the provisioner takes. */
 const minIdLength = 8;
 
-/** The volume's newest backup, or else the one that it was filled from. */
-export async function lastBackupOf(backups: UndoBackups | undefined, claim: PersistentVolumeClaim) {
+/**
+ * The volume's newest backup, or else the one that it was filled from. `needsChoice`: a database may be damaged in the
+ * newest, and an earlier one is consistent.
+ */
+export async function lastBackupOf(
+  backups: UndoBackups | undefined,
+  claim: PersistentVolumeClaim,
+): Promise<{ backup: VolumeBackup | undefined; needsChoice?: boolean }> {
   const { namespace = '', name = '' } = claim.metadata;
   const all = (await backups?.list(namespace, name)) ?? [];
   const source = backupNamedBy(claim) ?? '';
   const newest = newestOwn(all.filter((backup) => isOfClaim(claim, backup)));
-  if (newest !== undefined) return lastOfCompleteGroup(all, newest);
-  return all.find(({ id }) => source.length >= minIdLength && id.startsWith(source));
+  if (newest === undefined)
+    return { backup: all.find(({ id }) => source.length >= minIdLength && id.startsWith(source)) };
+
+  const backup = lastOfCompleteGroup(all, newest);
+  return { backup, needsChoice: consistentAlternativeTo(all, backup) !== undefined };
 }
 
 /** Without `backup`, a claim that was filled from one asks for an empty volume. */

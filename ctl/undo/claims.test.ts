@@ -35,6 +35,12 @@ t.test('a claim whose files are gone stays deleted, and the plan says what --no-
   );
 });
 
+t.test('the user chooses between a Live backup and an earlier consistent one', async (t) => {
+  const live = { ...backupOf('live'), consistency: 'Live' };
+  t.match((await planFor(undefined, [live, backupOf('steady')])).lacksFiles, /Choose one first: .* --into data$/);
+  t.equal((await planFor(undefined, [live])).backup.id, 'live');
+});
+
 t.test('the files at the deletion come before any backup, unless they may not be whole or its own', async (t) => {
   const entry = { id: 't0000001', volume: 'pvc-1', node: 'b', trashCause: 'Deleted', origin: 'deleted claim' };
   const chosen = async (...entries: object[]) => (await planFor(undefined, [backupOf('last')], { entries })).backup.id;

@@ -54,6 +54,13 @@ function asksFor({ spec: { dataSource } }: PersistentVolumeClaim): string {
   return isClone ? `asks for a new clone of the claim ${dataSource.name}` : 'asks for a new volume';
 }
 
+const withoutFiles = (object: ApiObject, lacksFiles: string) => ({
+  object,
+  lacksFiles,
+  steps: [],
+  notes: [`stays deleted: ${lacksFiles}`],
+});
+
 /** Returns the claim to create, and the steps before that. `last` is its last state, which knows its volume. */
 export async function planClaim(
   api: UndoApi,
@@ -72,7 +79,15 @@ export async function planClaim(
   if (problem === undefined) return { object, ...(await reserve(api, subject, volume as PersistentVolume)) };
   if (!isNamedByUser) delete object.spec.volumeName;
   const deleted = last as PersistentVolumeClaim;
-  const backup = (await trashedFilesOf(api.backups, deleted)) ?? (await lastBackupOf(api.backups, deleted));
+  const trashed = await trashedFilesOf(api.backups, deleted);
+  const { backup, needsChoice } = trashed ? { backup: trashed } : await lastBackupOf(api.backups, deleted);
+  const { namespace, name } = deleted.metadata;
+  if (needsChoice && !isNamedByUser)
+    return withoutFiles(
+      object,
+      `a database may be damaged in its latest backup, and an earlier one is consistent. Choose one first: balsactl volume restore ${name} -n ${namespace} --into ${name}`,
+    );
+
   setSourceBackup(object, isNamedByUser ? undefined : backup);
   if (backup !== undefined && !isNamedByUser) {
     const note = `${subject.name} ${problem}. The claim gets the files of ${describeBackup(backup)}; with balsactl undo --no-backup it ${asksFor(object)}`;
@@ -82,10 +97,11 @@ export async function planClaim(
     ? `. To have the files of ${describeBackup(backup)}: balsactl volume restore ${backup.claim} -n ${backup.namespace} --into <name>`
     : '';
   const outcome = isNamedByUser ? 'stays Pending until that volume is available' : asksFor(object);
-  if (api.backups !== undefined && !isNamedByUser) {
-    const lacksFiles = `${subject.name} ${problem}, and neither the trash nor a backup has its files. With --no-backup, the claim ${outcome}`;
-    return { object, lacksFiles, steps: [], notes: [`stays deleted: ${lacksFiles}`] };
-  }
+  if (api.backups !== undefined && !isNamedByUser)
+    return withoutFiles(
+      object,
+      `${subject.name} ${problem}, and neither the trash nor a backup has its files. With --no-backup, the claim ${outcome}`,
+    );
   return {
     object,
     steps: [],
