@@ -27,7 +27,7 @@ const histories = {
 for (const [situation, [backups, id, warning]] of Object.entries(histories))
   t.test(`a lost or deleted claim gets ${id} if ${situation}`, async (t) => {
     const claim = { metadata: { name: 'db' }, spec: { volumeName: 'db' } };
-    t.equal((await lastBackupOf({ list: async () => backups }, claim)).id, id);
+    t.equal((await lastBackupOf({ list: async () => backups }, claim)).backup.id, id);
     t.match(groupWarningFor(backups, backups[0]) ?? '', warning);
   });
 

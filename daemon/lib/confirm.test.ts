@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
 
-const program = `const { confirm } = await import('${import.meta.resolve('./confirm.ts')}');
+const program = `const { confirm } = await import('${new URL('./confirm.ts', import.meta.url)}');
 await confirm('Delete?', '--force').then(() => console.log('deleted'), (error) => console.log(error.message));`;
 const ask = '"$NODE" --input-type=module -e "$PROGRAM"';
 const env = { PATH: process.env['PATH'], NODE: process.execPath, PROGRAM: program };
