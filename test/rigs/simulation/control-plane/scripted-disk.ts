@@ -7,6 +7,7 @@ import type { ApiClient } from '../../../../daemon/client/api-client.ts';
 import { LocalPathGuard } from '../../../../daemon/local-path/node/disk/guard.ts';
 import { identitiesName } from '../../../../daemon/local-path/node/disk/identity.ts';
 import { LocalPathVolumes } from '../../../../daemon/local-path/node/disk/reclaim.ts';
+import { trashName } from '../../../../daemon/local-path/rules/trash.ts';
 import {
   directoryOf,
   directoryRemoved,
@@ -96,9 +97,12 @@ export class ScriptedDisk {
       this.#onBroken('a volume is made once', name);
       rmSync(dirname(file), { recursive: true });
     }
-    for (const below of [identitiesName, ''])
-      for (const name of namesIn(join(this.#mounted, below)).filter((one) => one !== identitiesName))
+    const shared = [identitiesName, trashName];
+    for (const below of [...shared, ''])
+      for (const name of namesIn(join(this.#mounted, below)).filter((one) => !shared.includes(one))) {
+        mkdirSync(join(this.#unmounted, below), { recursive: true });
         renameSync(join(this.#mounted, below, name), join(this.#unmounted, below, name));
+      }
     rmSync(this.#mounted, { recursive: true, force: true });
     renameSync(this.#unmounted, this.#mounted);
   }

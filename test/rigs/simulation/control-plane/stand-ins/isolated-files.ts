@@ -9,6 +9,7 @@ export const isolatedFiles = (): IsolatedFiles =>
   ({
     ...files,
     async sync() {},
+    renameDurably: files.rename,
     async replaceFile(path: string, text: string, draft: string) {
       writeFileSync(draft, text);
       renameSync(draft, path);
