@@ -40,5 +40,5 @@ export function workloadPodLosses(object: KubernetesObject): string[] {
   return [`each pod of ${typedName(object)} that ends loses the files in its ${volumes}`];
 }
 
-export const rolloutLosses = (client: ControlClient, reference: ObjectReference): Promise<string[]> =>
+export const rolloutLosses = (client: ControlClient, reference: ObjectReference): Promise<Loss[]> =>
   checkLosses(async () => workloadPodLosses((await ifReadable(get<KubernetesObject>(client, reference))) ?? {}));

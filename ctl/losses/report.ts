@@ -38,15 +38,24 @@ export async function confirmLosses(losses: readonly Loss[], { yes }: ConfirmFla
 }
 
 /**
- * A user may be allowed to remove what they may not list, so a failed search for losses is reported and does not stop
- * the command. Only a failed connection does, because the command would wait for the same failure again.
+ * A search that breaks down may hide a permanent loss, so it counts as one. A refused search is only reported, because a
+ * user may be allowed to remove what they may not list. An unavailable server ends the command.
  */
-export async function checkLosses<T extends Loss>(search: () => Promise<T[]>): Promise<(T | string)[]> {
+export async function checkLosses(search: () => Promise<Loss[]>): Promise<Loss[]> {
   try {
     return await search();
   } catch (error) {
-    if (isExplained(error)) throw error;
-    return [`could not check what is lost: ${messageOf(error)}`];
+    if (isExplained(error) || hasCode(error, status.UNAVAILABLE)) throw error;
+
+    const text = `could not check what is lost: ${messageOf(error)}`;
+    const hasBrokenDown = hasCode(
+      error,
+      status.INTERNAL,
+      status.UNKNOWN,
+      status.DEADLINE_EXCEEDED,
+      status.RESOURCE_EXHAUSTED,
+    );
+    return [hasBrokenDown ? permanent(text) : text];
   }
 }
 
