@@ -86,7 +86,8 @@ function hideHostFiles(scope: Scope): void {
 
 async function start(scope: Scope, stack: Stack): Promise<void> {
   const { site, cluster } = stack;
-  await Promise.all(Array.from({ length: hostCount }, (_, index) => site.addHost(index)));
+  // Making a host's disk blocks this process, which would use up the time that another host has for its boot.
+  for (let index = 0; index < hostCount; index++) await site.addHost(index);
   await cluster.install();
   await stack.awaitNodes();
   await stack.deploy(new Random(seed));
