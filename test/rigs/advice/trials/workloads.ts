@@ -80,6 +80,8 @@ export const workloadTrials: Record<string, Trial> = {
       stopDatabase,
       rollingUpdate,
       patchContainer({ ports: [{ containerPort: 5432, hostPort: 5432 }] }),
+      // Otherwise the old pod stops first, and frees its port.
+      patch({ template: { metadata: { annotations: { 'balsa.io/fast-failover': 'true' } } } }),
       startDatabase,
       'kubectl rollout status deployment/db',
       'kubectl set env deployment/db SURGE=1',
