@@ -18,7 +18,7 @@ const all = { ...everydayTasks, ...plannedTasks, ...recoveryTasks, ...powerCutTa
 const tasks = Object.entries(all).filter(([name]) => only.test(name));
 const needsSystemd = ([name]: (typeof tasks)[number]): boolean => name in shutdownTasks;
 if (tasks.length === 0) refuse('--only matches no task');
-programsOf(releaseWithoutReplication);
+if (only.test('earlier-release')) programsOf(releaseWithoutReplication);
 if (tasks.some(needsSystemd)) systemdImage();
 await enterSiteHost(import.meta.url);
 
