@@ -65,7 +65,7 @@ t.test("changes go to the context's namespace, and say so", async (t) => {
   t.same([await labelled('default'), await labelled('staging')], [['x'], []]);
   t.match(await balsactl('undo cm/x'), {
     out: /^Restoring configmap\/x to revision \d+ in namespace staging\n/,
-    err: 'Restore in namespace staging?',
+    err: 'nothing was changed: add --yes',
   });
   t.equal((await balsactl('undo cm/x --yes')).code, 0);
   t.same(await labelled('staging'), ['x']);

@@ -92,5 +92,6 @@ await t.test('they stay file-backed through a backup, a restore and a growth', a
   await node.balsactlOutput('volume', 'restore', 'log', '--no-group', '--yes');
   await node.kubectl(['patch', 'pvc', 'log', '-p', '{"spec":{"resources":{"requests":{"storage":"100Mi"}}}}']);
   await eventually('the volume has grown', () => statfsSync(log).blocks * 4096 > 100 * 2 ** 20, 120_000);
-  t.same([await backings(), namesIn('.balsa-images').length], [['Image', 'Image'], 2]);
+  // The third image is in the trash, with the files that the restore has replaced.
+  t.same([await backings(), namesIn('.balsa-images').length], [['Image', 'Image'], 3]);
 });
