@@ -1,8 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDiskFull } from '../lib/replace-file.ts';
+import { isDiskFull, writeSecretFile } from '../lib/replace-file.ts';
 import { version } from '../lib/version.ts';
-import { writeSecretFile } from './pki/pki.ts';
 
 /**
  * Goes up by one with each change after which an older balsad would misread what is in the data directory. Format 2 is format 1

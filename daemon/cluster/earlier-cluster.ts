@@ -1,43 +1,10 @@
 // Tells a first start from the start of a server that has lost its store, which must not begin an empty cluster.
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Config } from '../config/config.ts';
 import { hasHadSecretsKeys } from './data-format.ts';
+import { clusterTracesIn } from './has-served.ts';
 import { readMembership } from './join/membership-file.ts';
-
-/**
- * What a data directory gets only after its cluster has a store, and loses with `--clean --keep-volumes`. A directory
- * counts if it has an entry. CAs, certificates, manifests and images are no traces: an administrator may supply them,
- * and an interrupted first start leaves some. Nor are volumes, which may be kept for the next cluster.
- */
-const traces = [
-  'admin.kubeconfig',
-  'node.kubeconfig',
-  'store-position',
-  'cluster.json',
-  'settings.json',
-  'settings-files',
-  'audit.log',
-  'pki/secrets-keys.json',
-  'pki/checkpoint.key',
-  'pki/ca-retired.pub',
-  'checkpoint',
-  'history',
-  'restic-cache',
-  'kubelet/pods',
-  'kubelet/local-path-volumes',
-  'cni/networks',
-  'logs/pods',
-];
-
-function hasContent(path: string): boolean {
-  const status = statSync(path, { throwIfNoEntry: false });
-  if (status === undefined) return false;
-  return !status.isDirectory() || readdirSync(path).some((name) => name !== 'lost+found');
-}
-
-/** The entries of a data directory which show that a cluster has run from it. */
-export const clusterTracesIn = (dataDir: string): string[] => traces.filter((name) => hasContent(join(dataDir, name)));
 
 /** Throws if this start would create a cluster in the place of an earlier one. Call it before `format.json` is written. */
 export async function refuseEmptyStart(config: Config): Promise<void> {

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeSecretFile } from '../lib/replace-file.ts';
 import { removeCheckpoint } from './checkpoint/files.ts';
-import { writeSecretFile } from './pki/pki.ts';
 
 /**
  * With which a daemon ends that must not be started again before somebody has done something: EX_CONFIG of sysexits.h. balsad.service

@@ -1,15 +1,10 @@
 import type { ApiClient } from '../client/api-client.ts';
+import { isEmptyStore } from '../store/is-empty.ts';
 import type { Store } from '../store/store.ts';
 import { createDefaultSchedule } from './backup/schedule-config.ts';
 
 /** There from a cluster's first start until it has its defaults, so that a crash in between does not lose them. */
 const markerKey = Buffer.from('/balsa/new-cluster');
-
-/** Whether this member's copy of the store holds no object of the API. */
-export async function isEmptyStore(store: Store): Promise<boolean> {
-  const objects = { key: Buffer.from('/registry/'), rangeEnd: Buffer.from('/registry0') };
-  return (await store.range({ ...objects, limit: 1, keysOnly: true, serializable: true })).kvs.length === 0;
-}
 
 /** Before the API server starts, with a quorum: notes that the cluster is new, if it is. Returns whether it is. */
 export async function markIfNew(store: Store): Promise<boolean> {

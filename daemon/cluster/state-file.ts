@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { writeSecretFile } from './pki/pki.ts';
+import { writeSecretFile } from '../lib/replace-file.ts';
 
 /** Writes JSON that only root reads: atomically, and durably when this returns. */
 export function writeStateFile(path: string, state: { readonly format: number }): void {

@@ -150,6 +150,11 @@ async function createDraft(draft: string, mode: number): Promise<fs.promises.Fil
   }
 }
 
+/** Replaces a file that only its owner may read, atomically and durably. Writes nothing when the content is unchanged. */
+export function writeSecretFile(path: string, text: string): void {
+  replaceFile(path, text, 0o600, { directoryMode: 0o700 });
+}
+
 const draftLocks = new KeyedMutex();
 
 /** `replaceFile` with the write and the syncs off the event loop. Calls for one path take effect in their order. */

@@ -6,8 +6,7 @@ import { promisify } from 'node:util';
 import { gunzip, gzip, gzipSync } from 'node:zlib';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { replaceFileAsync, syncDirectoryAsync } from '../../lib/replace-file.ts';
-import { writeSecretFile } from '../pki/pki.ts';
+import { replaceFileAsync, syncDirectoryAsync, writeSecretFile } from '../../lib/replace-file.ts';
 
 /** An object that pods refer to. Without `file`, the API said that it does not exist. */
 export interface ObjectEntry {

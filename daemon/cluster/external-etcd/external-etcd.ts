@@ -16,7 +16,7 @@ import { watchWithExactProgress } from '../../store/external/exact-progress.ts';
 import { ExternalStore } from '../../store/external/external.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
 import { type Store, StoreError, type StoreStatus } from '../../store/store.ts';
-import { clusterTracesIn } from '../earlier-cluster.ts';
+import { clusterTracesIn } from '../has-served.ts';
 import { endRemoved } from '../left-cluster.ts';
 import type { Startup } from '../startup.ts';
 import { etcdClientOptions } from './client-options.ts';

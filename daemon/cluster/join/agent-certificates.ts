@@ -7,10 +7,11 @@ import type {
   JoinAgentResponse,
 } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { writeSecretFile } from '../../lib/replace-file.ts';
 import { createSigningRequest, type KeyPair, sign } from '../../transport/tls/certificate.ts';
 import { commonNameOf, valuesOf } from '../../transport/tls/subject.ts';
 import { type AgentLeafRow, agentLeafRows } from '../pki/layout.ts';
-import { writePair, writeSecretFile } from '../pki/pki.ts';
+import { writePair } from '../pki/pki.ts';
 
 /** New keys for every certificate that an agent has, and the requests for them. */
 export async function requestCertificates(

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { writeKubeconfig } from '../../client/kubeconfig.ts';
 import type { Config } from '../../config/options.ts';
 import { warnOf } from '../../lib/components/health-checks.ts';
+import { writeSecretFile } from '../../lib/replace-file.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
-import { writeSecretFile } from '../pki/pki.ts';
 import { type ApiRelayOptions, startApiRelay } from './api-relay.ts';
 
 /**

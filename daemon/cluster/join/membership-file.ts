@@ -2,8 +2,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { writeSecretFile } from '../../lib/replace-file.ts';
 import { rejoinAdvice } from '../left-cluster.ts';
-import { writeSecretFile } from '../pki/pki.ts';
 import { checksumOf } from '../state-file.ts';
 
 /** Settings that are the cluster's, not the node's: a node that joins takes them over. */

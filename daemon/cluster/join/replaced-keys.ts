@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';
+import { writeSecretFile } from '../../lib/replace-file.ts';
 import { timeInName } from '../backup/snapshot-directory.ts';
-import { readOptional, writeSecretFile } from '../pki/pki.ts';
+import { readOptional } from '../pki/pki.ts';
 
 /**
  * Saves a copy, in `replaced-<time>`, of the keys and certificates in `pki/` that `files` are about to overwrite. A

@@ -3,8 +3,9 @@
 
 import { createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { join } from 'node:path';
+import { writeSecretFile } from '../../lib/replace-file.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
-import { readOptional, writeSecretFile } from './pki.ts';
+import { readOptional } from './pki.ts';
 
 /** One successor in each line, as JSON. Snapshots and joining servers take the file by its extension. */
 export const successorsFile = 'ca-successors.pub';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Config } from '../../config/options.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { requirePlausibleTime } from '../../lib/plausible-clock.ts';
-import { isDiskFull, renameDurably, replaceFile } from '../../lib/replace-file.ts';
+import { isDiskFull, renameDurably, writeSecretFile } from '../../lib/replace-file.ts';
 import { isValidAt } from '../../transport/tls/bundle.ts';
 import { backdateMs, createCa, createSigningKey, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import { renewedCa } from './ca-renewal.ts';
@@ -55,11 +55,6 @@ export function readOptional(directory: string, file: string): string {
 }
 
 const draftOf = (path: string): string => `${path}.new`;
-
-/** Replaces a file that only its owner may read, atomically and durably. Writes nothing when the content is unchanged. */
-export function writeSecretFile(path: string, text: string): void {
-  replaceFile(path, text, 0o600, { directoryMode: 0o700 });
-}
 
 const filesOf = (directory: string, name: string): { readonly cert: string; readonly key: string } => ({
   cert: join(directory, `${name}.crt`),

@@ -8,11 +8,11 @@ import type { ApiClient } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { own } from '../../lib/own-keys.ts';
+import { writeSecretFile } from '../../lib/replace-file.ts';
 import { backdateMs } from '../../transport/tls/certificate.ts';
 import type { HeldCertificate } from '../../transport/tls/client-trust.ts';
 import type { Revocations } from '../../transport/tls/revocations.ts';
 import { RenewalNews } from './live-pki.ts';
-import { writeSecretFile } from './pki.ts';
 
 const key = { namespace: 'kube-system', name: 'balsa-removed-nodes' };
 /** No certificate of a node lasts as long. */

@@ -3,6 +3,7 @@ import { apiError } from '../../apimachinery/api-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
+import { writeSecretFile } from '../../lib/replace-file.ts';
 import { certificatesOf, publicKeysOf } from '../../transport/tls/bundle.ts';
 import { createCa, createSigningKey, type KeyPair } from '../../transport/tls/certificate.ts';
 import { type Phase, phaseOf, type RotationStep } from '../../transport/tls/rotation-step.ts';
@@ -11,7 +12,7 @@ import { addCrossSigned, crossSignedFile } from './cross-signed.ts';
 import { publicKeyOf, retiredCasFile } from './damaged-keys.ts';
 import { caRows } from './layout.ts';
 import type { LivePki } from './live-pki.ts';
-import { type Pki, readOptional, readPair, retiredKeysFile, writePair, writeSecretFile } from './pki.ts';
+import { type Pki, readOptional, readPair, retiredKeysFile, writePair } from './pki.ts';
 import { requireCurrentStep } from './rotation-record.ts';
 
 /** The keys that a rotation replaces. They go from server to server, and never into the store. */
