@@ -1,10 +1,6 @@
 import './lib/exit-on-old-node.js';
 import { resolve } from 'node:path';
 import { CommanderError } from 'commander';
-import { finishReplacement } from './cluster/backup/replace-state.ts';
-import { doNotRestart, LeftClusterError, rejoinAdvice, wasRemoved } from './cluster/left-cluster.ts';
-import { requirePrivileges } from './cluster/privileges.ts';
-import { claimRunDir, holderOf } from './cluster/run-dir.ts';
 import { stopTimeoutMs } from './config/checks/values.ts';
 import { type Config, ConfigError, resolveConfig } from './config/config.ts';
 import type { GivenOptions } from './config/given-options.ts';
@@ -13,6 +9,8 @@ import { checkK3sNotes } from './config/k3s/load.ts';
 import { kebab } from './config/options.ts';
 import { warnOnStderr } from './config/repeated-flags.ts';
 import { environmentWarnings, givenOptions, withSources } from './config/sources.ts';
+import { doNotRestart, LeftClusterError, rejoinAdvice, wasRemoved } from './data-directory/left-cluster.ts';
+import { claimRunDir, holderOf } from './data-directory/run-dir.ts';
 import { within } from './lib/bounded-wait.ts';
 import { NotConfirmedError, notConfirmedExitCode } from './lib/confirm.ts';
 import { errorMessage } from './lib/errors.ts';
@@ -23,6 +21,7 @@ import { recentLines } from './lib/recent-log-lines.ts';
 import { allowSlowLinks } from './lib/slow-links.ts';
 import { connectServiceManager, type ServiceManager } from './lib/systemd/service-manager.ts';
 import { catchUncaught } from './lib/uncaught-errors.ts';
+import { requirePrivileges } from './membership/privileges.ts';
 import { loadNetlink } from './netlink/netlink.ts';
 import { clean } from './node/clean.ts';
 import { readCommandLine } from './node/command-line.ts';
@@ -36,6 +35,7 @@ import { writeRunRecord } from './node/run-record.ts';
 import { renewLeaseAfterSlowLoad } from './node/start-heartbeat.ts';
 import { stopAll, stopAllIfRemoved } from './node/stop-all.ts';
 import { recordRun } from './node/support/last-run.ts';
+import { finishReplacement } from './snapshots/replace-state.ts';
 import { enableAcceptors } from './transport/acceptors.ts';
 
 allowSlowLinks();
@@ -55,7 +55,7 @@ function fail(message: string, code = 1): never {
 }
 
 async function reset(config: Config, logger: Logger): Promise<void> {
-  const { resetCluster } = await import('./cluster/backup/cluster-reset.ts');
+  const { resetCluster } = await import('./snapshots/cluster-reset.ts');
   const { snapshot, keptIn, removed } = await resetCluster(config, logger);
   const lines = [
     `${config.nodeName} is now the only server of its cluster.`,
@@ -68,7 +68,7 @@ async function reset(config: Config, logger: Logger): Promise<void> {
 }
 
 async function move(config: Config, file: string, logger: Logger): Promise<void> {
-  const { moveToEtcd } = await import('./cluster/external-etcd/move-to-etcd.ts');
+  const { moveToEtcd } = await import('./external-etcd/move-to-etcd.ts');
   const { revision, keptIn } = await moveToEtcd(config, file, logger);
   const lines = [
     `${file} holds the cluster at revision ${revision}. The store as it was is in ${keptIn}.`,
@@ -92,7 +92,7 @@ async function leaveCluster(config: Config): Promise<void> {
   if (flags['moveToEtcd'] !== undefined) throw new ConfigError('leave cannot be used with --move-to-etcd');
   for (const warning of warnings) warnOnStderr(warning);
   const isRunning = holderOf(config.runDir) !== undefined;
-  const { leave } = await import('./cluster/leave.ts');
+  const { leave } = await import('./membership/leave.ts');
   await leave(config, flags, (text) => process.stdout.write(`${config.nodeName}: ${text}\n`));
   if (!isRunning) await stopAllIfRemoved(config, createLogger(undefined, config.logLevel));
   process.stdout.write(

@@ -10,7 +10,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { Server, type ServiceError, status } from '@grpc/grpc-js';
 import t from 'tap';
 import { type KubeconfigContext, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
-import { type GrpcServerTls, serverCredentials } from '../../daemon/cluster/pki/testing/grpc-credentials.ts';
+import { type GrpcServerTls, serverCredentials } from '../../daemon/pki/testing/grpc-credentials.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { ControlService, type StatusRequest, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodeOf } from '../command-line/exit-codes.ts';

@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { apiError, isApiError } from '../../daemon/apimachinery/api-error.ts';
-import { grpcStatusOf } from '../../daemon/cluster/control/grpc-status.ts';
-import { askKubelet } from '../../daemon/cluster/control/images.ts';
-import { successful } from '../../daemon/cluster/control/rest-response.ts';
+import { askKubelet } from '../../daemon/control-api/images.ts';
+import { grpcStatusOf } from '../../daemon/rpc/grpc-status.ts';
+import { successful } from '../../daemon/rpc/rest-response.ts';
 import { type HttpRequest, openRequest, requestText } from '../../daemon/transport/http/client.ts';
 import { originOf } from '../../daemon/transport/http/proxy-environment.ts';
 import { liveAgent } from '../../daemon/transport/tls/live-agent.ts';

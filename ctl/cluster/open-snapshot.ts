@@ -1,15 +1,15 @@
 import { tmpdir } from 'node:os';
 import { Option } from 'commander';
 import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
+import { loadConfig } from '../../daemon/config/config.ts';
 import {
   decryptFile,
   type EncryptionHeader,
   encryptionHeaderOf,
   opensWith,
-} from '../../daemon/cluster/backup/encrypted-snapshot.ts';
-import { withUnnamedSnapshot } from '../../daemon/cluster/backup/s3/unnamed-file.ts';
-import { parsePasswordFile, rememberedPasswordsIn } from '../../daemon/cluster/backup/snapshot-password.ts';
-import { loadConfig } from '../../daemon/config/config.ts';
+} from '../../daemon/snapshots/encrypted-snapshot.ts';
+import { withUnnamedSnapshot } from '../../daemon/snapshots/s3/unnamed-file.ts';
+import { parsePasswordFile, rememberedPasswordsIn } from '../../daemon/snapshots/snapshot-password.ts';
 import { type BucketFlags, withSnapshot } from './snapshot-bucket.ts';
 
 export interface OpenFlags extends BucketFlags {

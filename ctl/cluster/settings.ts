@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { asksForPatience } from '../../daemon/apimachinery/balsa/early-replacement.ts';
 import { parseDuration } from '../../daemon/apimachinery/duration.ts';
 import { findOption, flagOf } from '../../daemon/config/cluster-settings.ts';
 import { splitOperator } from '../../daemon/config/list-edits.ts';
 import { type OfServer, ofEveryServer } from '../../daemon/health/cluster-components.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
+import { asksForPatience } from '../../daemon/node-loss/rules/early-replacement.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type {
   ChangeSettingsResponse,

@@ -1,10 +1,10 @@
 import { tmpdir } from 'node:os';
 import { type Command, Option } from 'commander';
-import { Bucket } from '../../daemon/cluster/backup/s3/bucket.ts';
-import { withUnnamedSnapshot } from '../../daemon/cluster/backup/s3/unnamed-file.ts';
 import { loadConfig } from '../../daemon/config/config.ts';
 import { kebab } from '../../daemon/config/options.ts';
 import { s3OptionRows, usesS3 } from '../../daemon/config/s3-options.ts';
+import { Bucket } from '../../daemon/snapshots/s3/bucket.ts';
+import { withUnnamedSnapshot } from '../../daemon/snapshots/s3/unnamed-file.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
 export interface BucketFlags {

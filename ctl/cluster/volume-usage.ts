@@ -1,5 +1,5 @@
 import * as shape from '../../daemon/lib/report-shape.ts';
-import type { LocalPath } from '../../daemon/local-path/rules/volume.ts';
+import type { LocalPath } from '../../daemon/volumes/directories/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readKubeletReport } from './kubelet-report.ts';
 

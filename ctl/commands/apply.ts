@@ -8,7 +8,7 @@ import { readManifests } from '../../daemon/apimachinery/manifests.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { decodeText } from '../../daemon/apimachinery/text-file.ts';
 import type { CustomResourceDefinition } from '../../daemon/apimachinery/types/apiextensions-v1.ts';
-import { type JsonReader, lookupKind } from '../../daemon/cluster/control/resource-lookup.ts';
+import { type JsonReader, lookupKind } from '../../daemon/rpc/resource-lookup.ts';
 import {
   type ApplyRequest,
   type ApplyResponse,

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { type RuntimeOptions, usesOwnContainerd } from '../../daemon/config/runtime-options.ts';
-import { readRuntimeRecord } from '../../daemon/kubelet/runtime-record.ts';
+import { readRuntimeRecord } from '../../daemon/kubelet/runtime/runtime-record.ts';
 import { parsePrefix } from '../../daemon/lib/ip.ts';
 import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type JsonReader, lookupResource, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';
+import { type JsonReader, lookupResource, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
 import { withServer } from '../client/call.ts';
 import { isNotFound } from '../client/errors.ts';
 import { rawJson } from '../client/raw.ts';

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { type JsonReader, lookupResource } from '../../daemon/cluster/control/resource-lookup.ts';
+import { type JsonReader, lookupResource } from '../../daemon/rpc/resource-lookup.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, kubeconfigOf } from '../client/connection.ts';
 import { rawText } from '../client/raw.ts';

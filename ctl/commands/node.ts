@@ -6,7 +6,7 @@ import {
   givenFlags,
   removeWithConsent,
   unacceptedLosses,
-} from '../../daemon/cluster/control/confirm-departure.ts';
+} from '../../daemon/membership/drain/confirm-departure.ts';
 import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { withServer } from '../client/call.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';

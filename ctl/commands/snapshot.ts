@@ -3,14 +3,14 @@ import { createReadStream, existsSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type Command, Option } from 'commander';
-import { type ClusterLabel, parseLabel } from '../../daemon/cluster/backup/label.ts';
-import { restoreCluster } from '../../daemon/cluster/backup/restore-cluster.ts';
-import { snapshotsInBucket } from '../../daemon/cluster/backup/s3/object-names.ts';
-import { defaultKeep } from '../../daemon/cluster/backup/schedule-config.ts';
-import { writeSnapshot } from '../../daemon/cluster/backup/snapshot-directory.ts';
-import { snapshotMessage } from '../../daemon/cluster/backup/snapshot-message.ts';
 import { loadConfig } from '../../daemon/config/config.ts';
 import { usesS3 } from '../../daemon/config/s3-options.ts';
+import { type ClusterLabel, parseLabel } from '../../daemon/snapshots/label.ts';
+import { restoreCluster } from '../../daemon/snapshots/restore-cluster.ts';
+import { snapshotsInBucket } from '../../daemon/snapshots/s3/object-names.ts';
+import { defaultKeep } from '../../daemon/snapshots/schedule-config.ts';
+import { writeSnapshot } from '../../daemon/snapshots/snapshot-directory.ts';
+import { snapshotMessage } from '../../daemon/snapshots/snapshot-message.ts';
 import { type SnapshotStatus, snapshotStatus } from '../../daemon/store/snapshot/snapshot-file.ts';
 import type {
   ControlClient,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { parseJoinAddress } from '../../daemon/cluster/join/join-address.ts';
+import { parseJoinAddress } from '../../daemon/membership/join/join-address.ts';
 import { joinHints } from './token.ts';
 
 t.test('the first hint installs Balsa on a machine that lacks it', async (t) => {

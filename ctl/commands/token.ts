@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { defaultJoinPort } from '../../daemon/cluster/join/join-address.ts';
+import { defaultJoinPort } from '../../daemon/membership/join/join-address.ts';
 import type {
   CreateTokenResponse,
   DeleteTokenResponse,

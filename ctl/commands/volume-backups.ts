@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
-import { isTrashId } from '../../daemon/local-path/rules/trash.ts';
-import { preferences } from '../../daemon/restic/backup-groups.ts';
+import { preferences } from '../../daemon/volumes/backups/restic/backup-groups.ts';
+import { isTrashId } from '../../daemon/volumes/trash/rules/trash.ts';
 import { withServer } from '../client/call.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { claimUserLosses } from '../losses/pods.ts';

@@ -14,7 +14,6 @@ import { hostname, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { cniPluginNames, defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { environmentName, optionRows } from '../../daemon/config/options.ts';
-import { usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
 import { type HostProblem, nftablesProblem, userNamespaceProblem } from '../../daemon/kubelet/node/host-checks.ts';
 import {
   type CgroupFacts,
@@ -27,6 +26,7 @@ import {
   systemdBusProblem,
   vethProblem,
 } from '../../daemon/kubelet/node/host-probes.ts';
+import { usesSystemdCgroups } from '../../daemon/kubelet/runtime/containerd/config.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { isInUserNamespace } from '../../daemon/lib/id-maps.ts';
 import { loadAddon } from '../../daemon/lib/native-addon.ts';

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { loadOrCreatePki } from '../../daemon/cluster/pki/pki.ts';
-import { redateCertificates } from '../../daemon/cluster/pki/testing/dates.ts';
 import { configFromArguments } from '../../daemon/config/config.ts';
+import { loadOrCreatePki } from '../../daemon/pki/pki.ts';
+import { redateCertificates } from '../../daemon/pki/testing/dates.ts';
 import { gatherNodeFacts } from './node-facts.ts';
 
 t.test('what a data directory says of its node', async (t) => {

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { certifiedAddress } from '../../daemon/cluster/pki/certified-address.ts';
-import { caRows, isOwnCa } from '../../daemon/cluster/pki/layout.ts';
 import { defaultNodeIp } from '../../daemon/config/host-facts.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { statIfPresent } from '../../daemon/lib/stat-if-present.ts';
+import { certifiedAddress } from '../../daemon/pki/certified-address.ts';
+import { caRows, isOwnCa } from '../../daemon/pki/layout.ts';
 import { certificatesOf } from '../../daemon/transport/tls/bundle.ts';
 
 export interface CaFact {

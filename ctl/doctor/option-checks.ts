@@ -1,6 +1,6 @@
-import { judgeOptions } from '../../daemon/cluster/option-problems.ts';
 import { loadConfig } from '../../daemon/config/config.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
+import { judgeOptions } from '../../daemon/settings/option-problems.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
 import type { Finding } from './checks.ts';
 

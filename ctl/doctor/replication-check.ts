@@ -6,12 +6,12 @@ import { release } from 'node:os';
 import { join } from 'node:path';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
-import { whyHostHoldsNoCopy, whyWritesNeedFlushes } from '../../daemon/local-path/node/for-doctor.ts';
+import { whyHostHoldsNoCopy, whyWritesNeedFlushes } from '../../daemon/volumes/entries/node/for-doctor.ts';
 import {
   replicatesVolumes,
   whyClusterCannotReplicate,
   whyReplicasAreRefused,
-} from '../../daemon/local-path/rules/replication/placement.ts';
+} from '../../daemon/volumes/replication/rules/placement.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';

@@ -5,10 +5,10 @@ import {
   socketOf,
   usesOwnContainerd,
 } from '../../daemon/config/runtime-options.ts';
-import { connectRuntime } from '../../daemon/kubelet/cri.ts';
-import { callDocker, dockerProblem } from '../../daemon/kubelet/docker/docker-api.ts';
 import { remedies } from '../../daemon/kubelet/node/host-checks.ts';
-import { checkRuntime, runtimeProblem } from '../../daemon/kubelet/runtime-check.ts';
+import { connectRuntime } from '../../daemon/kubelet/runtime/cri.ts';
+import { callDocker, dockerProblem } from '../../daemon/kubelet/runtime/docker/docker-api.ts';
+import { checkRuntime, runtimeProblem } from '../../daemon/kubelet/runtime/runtime-check.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { isInstalled } from '../../daemon/lib/program-path.ts';
 import type { Finding, Verdict } from './checks.ts';

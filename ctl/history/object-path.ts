@@ -1,4 +1,4 @@
-import { collectionPath, lookupResource, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';
+import { collectionPath, lookupResource, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import type { GetText } from './pages.ts';

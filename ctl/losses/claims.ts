@@ -1,7 +1,7 @@
 // Finds the claims that go with other objects, and says what becomes of their data.
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
-import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, list, typedName } from '../objects/objects.ts';
 import { lossOfClaim } from './erased-volumes.ts';

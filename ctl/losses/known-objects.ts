@@ -1,6 +1,6 @@
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import { nodes } from '../../daemon/apimachinery/types/resources.ts';
-import type { NodeLookup } from '../../daemon/local-path/rules/replication/copy-health.ts';
+import type { NodeLookup } from '../../daemon/volumes/replication/rules/copy-health.ts';
 
 /** Objects that have been read. Undefined means unknown, and null means absent. */
 export interface Objects {

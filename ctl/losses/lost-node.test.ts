@@ -1,6 +1,6 @@
 import t from 'tap';
 import { node } from '../../daemon/apimachinery/testing/objects.ts';
-import { reportedVolume } from '../../daemon/local-path/rules/replication/testing/reported-volume.ts';
+import { reportedVolume } from '../../daemon/volumes/replication/rules/testing/reported-volume.ts';
 import { HeldFacts } from '../why/held-facts.ts';
 import { unhealthyObjects } from '../why/index.ts';
 import { checkObject } from '../why/kinds.ts';

@@ -1,21 +1,7 @@
 // What becomes of each pod of a lost node, and what moves it: for status, why, the console and a drain's dry run.
 
-import { type EarlyReplacement, earlyReplacementOf } from '../../daemon/apimachinery/balsa/early-replacement.ts';
-import {
-  isAgreedDown,
-  isOnlyDaemonSilent,
-  type NodeLoss,
-  nodeLossOf,
-} from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { adviceWithPeers, applicationWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import { staysWithNode } from '../../daemon/apimachinery/balsa/pod-losses.ts';
-import {
-  isBeingReplaced,
-  type ReplacementLookups,
-  type ReplacementObstacle,
-  replacementObstacles,
-} from '../../daemon/apimachinery/balsa/pod-replacement.ts';
-import { isOnlyWriterJob, onlyWriterOf, replicaSetOf } from '../../daemon/apimachinery/balsa/run-twice.ts';
 import { isNodeReady, isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
@@ -25,8 +11,17 @@ import type { Node, Pod, Taint } from '../../daemon/apimachinery/types/core-v1.t
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { hasData } from '../../daemon/apimachinery/written-volumes.ts';
 import { mapSelector } from '../../daemon/client/label-index.ts';
-import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
-import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { type EarlyReplacement, earlyReplacementOf } from '../../daemon/node-loss/rules/early-replacement.ts';
+import { isAgreedDown, isOnlyDaemonSilent, type NodeLoss, nodeLossOf } from '../../daemon/node-loss/rules/node-loss.ts';
+import {
+  isBeingReplaced,
+  type ReplacementLookups,
+  type ReplacementObstacle,
+  replacementObstacles,
+} from '../../daemon/node-loss/rules/pod-replacement.ts';
+import { isOnlyWriterJob, onlyWriterOf, replicaSetOf } from '../../daemon/node-loss/rules/run-twice.ts';
+import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { isReplicated } from '../../daemon/volumes/replication/rules/record.ts';
 import type { Objects } from './known-objects.ts';
 import type { Outlook } from './outlook.ts';
 import { failoverOutlook } from './volume-failover.ts';

@@ -1,18 +1,14 @@
 // What becomes of a pod with replicated volumes when their primary's node is lost. It asks the leader's own rules.
-import { isOnlyDaemonSilent, isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
+
 import type { Node, PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import { whyPodStaysBehind } from '../../daemon/local-path/rules/replication/following-pods.ts';
-import { replicationHealth } from '../../daemon/local-path/rules/replication/health.ts';
-import { isNodeUp } from '../../daemon/local-path/rules/replication/placement.ts';
-import { pointedAtPrimary } from '../../daemon/local-path/rules/replication/primary.ts';
-import {
-  isReplicated,
-  peerOf,
-  replicationOf,
-  withReplication,
-} from '../../daemon/local-path/rules/replication/record.ts';
-import { isDisputed } from '../../daemon/local-path/rules/replication/transitions.ts';
-import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { isOnlyDaemonSilent, isSilent } from '../../daemon/node-loss/rules/node-loss.ts';
+import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { whyPodStaysBehind } from '../../daemon/volumes/replication/rules/following-pods.ts';
+import { replicationHealth } from '../../daemon/volumes/replication/rules/health.ts';
+import { isNodeUp } from '../../daemon/volumes/replication/rules/placement.ts';
+import { pointedAtPrimary } from '../../daemon/volumes/replication/rules/primary.ts';
+import { isReplicated, peerOf, replicationOf, withReplication } from '../../daemon/volumes/replication/rules/record.ts';
+import { isDisputed } from '../../daemon/volumes/replication/rules/transitions.ts';
 import { nodesIn, type Objects } from './known-objects.ts';
 import type { Outlook } from './outlook.ts';
 

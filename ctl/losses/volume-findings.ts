@@ -1,7 +1,7 @@
 // What `balsactl why` says of a local-path volume whose data is lost or at risk.
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { copyLine, replicationHealth, verdictText } from '../../daemon/local-path/rules/replication/health.ts';
-import { isMissing, localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { isMissing, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { copyLine, replicationHealth, verdictText } from '../../daemon/volumes/replication/rules/health.ts';
 import { nodesIn, type Objects } from './known-objects.ts';
 
 /** The command only lists: whoever follows it without reading must not give up the data. */

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { node } from '../../daemon/apimachinery/testing/objects.ts';
-import { reportedVolume } from '../../daemon/local-path/rules/replication/testing/reported-volume.ts';
+import { reportedVolume } from '../../daemon/volumes/replication/rules/testing/reported-volume.ts';
 import { appPod, cluster, ownedBy, withClaim } from '../losses/testing/lost-node.ts';
 import { thoroughFacts } from '../why/testing/thorough-facts.ts';
 import { lossesOn, quorumLoss } from './loss-report.ts';

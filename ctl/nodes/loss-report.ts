@@ -10,8 +10,8 @@ import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resou
 import type { Node, PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { fullImageName } from '../../daemon/kubelet/images/reference.ts';
-import { copyOn, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
-import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { copyOn, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { Departure, type NodeObstacle, NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { call, withServer } from '../client/call.ts';

@@ -2,7 +2,7 @@
 
 import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import { describeVolumes } from '../../daemon/local-path/control-api/for-balsactl.ts';
+import { describeVolumes } from '../../daemon/volumes/entries/control-api/for-balsactl.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import {
   Departure,

@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { describeOperation, operationOf, outcomesOf } from '../../daemon/local-path/rules/operation.ts';
-import { isMissing, type LocalPath, localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { isMissing, type LocalPath, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { describeOperation, operationOf, outcomesOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { list } from './objects.ts';

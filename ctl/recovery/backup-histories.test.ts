@@ -3,11 +3,11 @@
 
 import * as fc from 'fast-check';
 import t from 'tap';
-import { withDoubts } from '../../daemon/local-path/control-api/backup-doubts.ts';
-import { latestOf } from '../../daemon/local-path/control-api/choose-backup.ts';
-import { backupsToForget } from '../../daemon/local-path/leader/backups/retention.ts';
-import { knowsIncarnation, newestFirst, placeAfter } from '../../daemon/restic/backup-order.ts';
-import { placeInLine, rememberedWith } from '../../daemon/restic/diverged-backups.ts';
+import { withDoubts } from '../../daemon/volumes/backups/control-api/backup-doubts.ts';
+import { latestOf } from '../../daemon/volumes/backups/control-api/choose-backup.ts';
+import { backupsToForget } from '../../daemon/volumes/backups/leader/retention.ts';
+import { knowsIncarnation, newestFirst, placeAfter } from '../../daemon/volumes/backups/restic/backup-order.ts';
+import { placeInLine, rememberedWith } from '../../daemon/volumes/backups/restic/diverged-backups.ts';
 import { backupsFor, chooseSnapshot, doubtsAbout } from './choose-backups.ts';
 
 t.setTimeout(600_000);

@@ -1,15 +1,15 @@
 // Chooses among a repository's backups, which are listed newest first.
 
-import { consistentAlternativeTo, type Preference } from '../../daemon/restic/backup-groups.ts';
+import { consistentAlternativeTo, type Preference } from '../../daemon/volumes/backups/restic/backup-groups.ts';
 import {
   backupsWithAncestors,
   completeBackups,
   consistentBackups,
   isDatedAhead,
   takenWith,
-} from '../../daemon/restic/backup-order.ts';
-import { type Backup, shortId } from '../../daemon/restic/backups.ts';
-import { endsOfOtherLines, isOfOtherLine, ownLineOf } from '../../daemon/restic/diverged-backups.ts';
+} from '../../daemon/volumes/backups/restic/backup-order.ts';
+import { type Backup, shortId } from '../../daemon/volumes/backups/restic/backups.ts';
+import { endsOfOtherLines, isOfOtherLine, ownLineOf } from '../../daemon/volumes/backups/restic/diverged-backups.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 
 export const ageOf = ({ time }: Pick<Backup, 'time'>): string => formatAge((Date.now() - time.getTime()) / 1000);

@@ -1,7 +1,7 @@
 import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { stagingDirectoryOf } from '../../daemon/local-path/rules/operation.ts';
-import type { Backup } from '../../daemon/restic/backups.ts';
+import type { Backup } from '../../daemon/volumes/backups/restic/backups.ts';
+import { stagingDirectoryOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import { formatBytes } from '../output/columns.ts';
 import type { VolumePlan } from './volume-plan.ts';
 

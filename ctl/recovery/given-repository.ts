@@ -1,9 +1,9 @@
 // The repository as the user names it: by a backup file, or by restic's own variables.
 import { parse, stringify } from 'yaml';
 import { normalizeText, readTextFile } from '../../daemon/apimachinery/text-file.ts';
-import type { SettingsRecord } from '../../daemon/cluster/settings/settings-record.ts';
 import { parseBackupConfig, type Repository } from '../../daemon/config/backup-config.ts';
 import { runProgram } from '../../daemon/lib/run-program.ts';
+import type { SettingsRecord } from '../../daemon/settings/settings-record.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
 export interface RepositoryFlags {

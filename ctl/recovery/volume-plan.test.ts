@@ -1,8 +1,8 @@
 import { mkdirSync, renameSync, rmdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { writeIdentity } from '../../daemon/local-path/node/disk/identity.ts';
-import { generationOf, localPathObject, makeRequestOf } from '../../daemon/local-path/rules/volume.ts';
+import { writeIdentity } from '../../daemon/volumes/directories/node/identity.ts';
+import { generationOf, localPathObject, makeRequestOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import { requireFreeSpace } from './free-space.ts';
 import { planVolumes } from './volume-plan.ts';
 

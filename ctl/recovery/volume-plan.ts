@@ -2,8 +2,17 @@
 
 import { tryParseQuantity, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { SnapshotObjects } from '../../daemon/cluster/backup/snapshot-objects.ts';
 import type { Config } from '../../daemon/config/options.ts';
+import type { SnapshotObjects } from '../../daemon/snapshots/snapshot-objects.ts';
+import { flagsToRestore, shortId } from '../../daemon/volumes/backups/restic/backups.ts';
+import {
+  acceptRequestFor,
+  firstGeneration,
+  generationAnnotation,
+  generationOf,
+  localPathOf,
+  makeRequestAnnotation,
+} from '../../daemon/volumes/directories/rules/volume.ts';
 import {
   defaultVolumesDirectory,
   exists,
@@ -12,20 +21,15 @@ import {
   inspectVolume,
   rememberedBackups,
   whyMissing,
-} from '../../daemon/local-path/node/for-recovery.ts';
-import { operationAnnotation, type VolumeOperation } from '../../daemon/local-path/rules/operation.ts';
-import { type OperationSpec, operationFor, withOperation } from '../../daemon/local-path/rules/operation-writes.ts';
-import { withDistrustedRecord } from '../../daemon/local-path/rules/replication/operations.ts';
-import { type Copy, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
+} from '../../daemon/volumes/entries/node/for-recovery.ts';
+import { operationAnnotation, type VolumeOperation } from '../../daemon/volumes/operations/rules/operation.ts';
 import {
-  acceptRequestFor,
-  firstGeneration,
-  generationAnnotation,
-  generationOf,
-  localPathOf,
-  makeRequestAnnotation,
-} from '../../daemon/local-path/rules/volume.ts';
-import { flagsToRestore, shortId } from '../../daemon/restic/backups.ts';
+  type OperationSpec,
+  operationFor,
+  withOperation,
+} from '../../daemon/volumes/operations/rules/operation-writes.ts';
+import { withDistrustedRecord } from '../../daemon/volumes/replication/rules/operations.ts';
+import { type Copy, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
 import { placeOn } from '../volumes/restore-node.ts';
 import type { ChosenBackup } from './choose-backups.ts';
 

@@ -1,19 +1,19 @@
 // The scheduler's reasons for refusing a node, in words and figures.
 
-import { isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { adviceWithPeers, applicationWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import { collide } from '../../daemon/apimachinery/host-ports.ts';
 import { k3sLabelAdvice, nodeLabelFor } from '../../daemon/apimachinery/node-roles.ts';
 import { repellingEffects, untoleratedTaint } from '../../daemon/apimachinery/taints.ts';
 import type { NodeSelectorTerm } from '../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
-import { disksOf } from '../../daemon/local-path/rules/free-space.ts';
-import { whyNodeHoldsNoCopy } from '../../daemon/local-path/rules/replication/report.ts';
-import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { isSilent } from '../../daemon/node-loss/rules/node-loss.ts';
 import type { NodeInfo } from '../../daemon/scheduler/node-info.ts';
 import type { Cycle } from '../../daemon/scheduler/plugin.ts';
 import type { AffinityTerm, Resources } from '../../daemon/scheduler/pod-info.ts';
 import { lacksFirmRoom, NewLocalVolumes } from '../../daemon/scheduler/volumes/local-path-free-space.ts';
+import { disksOf } from '../../daemon/volumes/directories/rules/free-space.ts';
+import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { whyNodeHoldsNoCopy } from '../../daemon/volumes/replication/rules/report.ts';
 import { some } from '../output/words.ts';
 
 export interface Objection {

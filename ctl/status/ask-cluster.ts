@@ -1,9 +1,9 @@
 // A Node looks well for some seconds after its machine has died, so `balsactl status` asks the nodes themselves.
 
 import { finished } from 'node:stream/promises';
-import { nodeLossCondition } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { noAnswer } from '../../daemon/health/rules/nodes.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
+import { nodeLossCondition } from '../../daemon/node-loss/rules/node-loss.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';

@@ -1,10 +1,10 @@
 // The part of `balsactl status` that says what becomes of the pods of silent nodes.
 
 import type { Command } from 'commander';
-import { isSilent } from '../../daemon/apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import { nodes } from '../../daemon/apimachinery/types/resources.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
+import { isSilent } from '../../daemon/node-loss/rules/node-loss.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readFastFailover } from '../cluster/settings.ts';
 import { outlooksOn, type SharedOutlook, silenceOf } from '../losses/lost-node.ts';

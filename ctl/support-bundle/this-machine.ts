@@ -1,9 +1,9 @@
 // The node on this machine, for when no server returns its report.
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { readMembership, withMembership } from '../../daemon/cluster/join/membership-file.ts';
 import { type Config, loadConfig } from '../../daemon/config/config.ts';
 import { defaultDataDir, defaultRunDir } from '../../daemon/config/default-directories.ts';
+import { readMembership, withMembership } from '../../daemon/data-directory/membership-file.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { findRunRecord } from '../../daemon/node/run-record.ts';
 import { lastOptions } from '../../daemon/node/support/last-run.ts';

@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { undoManager } from '../../daemon/apimachinery/balsa/history.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { APIResource, APIResourceList, ObjectMeta } from '../../daemon/apimachinery/types/meta-v1.ts';
-import { collectionPath, type ServedResource } from '../../daemon/cluster/control/resource-lookup.ts';
+import { collectionPath, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
 import type { ListTrashResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { hasCode } from '../client/errors.ts';

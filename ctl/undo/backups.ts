@@ -4,13 +4,17 @@ import { credentials, status } from '@grpc/grpc-js';
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
-import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
 import {
   consistentAlternativeTo,
   groupRestoreCommand,
   groupSizeOf,
   lastOfCompleteGroup,
-} from '../../daemon/restic/backup-groups.ts';
+} from '../../daemon/volumes/backups/restic/backup-groups.ts';
+import {
+  backupNamedBy,
+  backupSource,
+  sourceBackupAnnotation,
+} from '../../daemon/volumes/operations/rules/operation.ts';
 import {
   BackupsClient,
   type ListBackupsResponse,

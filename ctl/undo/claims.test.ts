@@ -1,7 +1,11 @@
 import { status } from '@grpc/grpc-js';
 import t from 'tap';
 import { boundByController, selectedNode } from '../../daemon/apimachinery/volume-match.ts';
-import { backupNamedBy, backupSource, sourceBackupAnnotation } from '../../daemon/local-path/rules/operation.ts';
+import {
+  backupNamedBy,
+  backupSource,
+  sourceBackupAnnotation,
+} from '../../daemon/volumes/operations/rules/operation.ts';
 import { planClaim } from './claims.ts';
 
 const backupOf = (id: string, isOfThisIncarnation = true) => ({ id, volume: 'pvc-1', origin: '', isOfThisIncarnation });

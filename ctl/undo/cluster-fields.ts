@@ -14,20 +14,20 @@ import {
   storageProvisioner,
 } from '../../daemon/apimachinery/volume-match.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
-import { claimRecordAnnotation } from '../../daemon/local-path/rules/claim-record.ts';
-import {
-  backupNamedBy,
-  operationAnnotation,
-  outcomesAnnotation,
-  sourceBackupAnnotation,
-} from '../../daemon/local-path/rules/operation.ts';
-import { grownAnnotation, growRequestAnnotation } from '../../daemon/local-path/rules/size.ts';
+import { grownAnnotation, growRequestAnnotation } from '../../daemon/volumes/directories/rules/size.ts';
 import {
   deleteRequestAnnotation,
   generationAnnotation,
   localPathOf,
   makeRequestAnnotation,
-} from '../../daemon/local-path/rules/volume.ts';
+} from '../../daemon/volumes/directories/rules/volume.ts';
+import {
+  backupNamedBy,
+  operationAnnotation,
+  outcomesAnnotation,
+  sourceBackupAnnotation,
+} from '../../daemon/volumes/operations/rules/operation.ts';
+import { claimRecordAnnotation } from '../../daemon/volumes/trash/rules/claim-record.ts';
 import { type FieldChange, fieldChanges } from '../history/field-changes.ts';
 import { jobUidLabels, type Path } from '../history/manifest.ts';
 import { type ApiObject, groupKind, type Subject } from './api.ts';

@@ -1,13 +1,13 @@
 import { podsUsing } from '../../daemon/apimachinery/claim-users.ts';
 import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/local-path/rules/operation.ts';
-import { isReplicated, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
 import {
   acceptRequestFor,
   isMissing,
   localPathOf,
   makeRequestAnnotation,
-} from '../../daemon/local-path/rules/volume.ts';
+} from '../../daemon/volumes/directories/rules/volume.ts';
+import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
+import { isReplicated, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConfirmFlags, checkLosses, confirmLosses, type Loss, permanent } from '../losses/report.ts';
 import { list, patch } from '../objects/objects.ts';

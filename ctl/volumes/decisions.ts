@@ -4,7 +4,7 @@ import { status } from '@grpc/grpc-js';
 import { adviceWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { divergedAdvice, divergedCause, importAdviceFor } from '../../daemon/health/rules/volumes.ts';
-import { isReplicated } from '../../daemon/local-path/rules/replication/record.ts';
+import { isReplicated } from '../../daemon/volumes/replication/rules/record.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
 import { oneLine } from '../output/terminal.ts';

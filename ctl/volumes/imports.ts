@@ -8,7 +8,7 @@ import {
   operationOf,
   outcomesOf,
   type VolumeOperation,
-} from '../../daemon/local-path/rules/operation.ts';
+} from '../../daemon/volumes/operations/rules/operation.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { get, patch } from '../objects/objects.ts';
 

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import t from 'tap';
-import { operationAnnotation } from '../../daemon/local-path/rules/operation.ts';
-import { localPathObject } from '../../daemon/local-path/rules/volume.ts';
+import { localPathObject } from '../../daemon/volumes/directories/rules/volume.ts';
+import { operationAnnotation } from '../../daemon/volumes/operations/rules/operation.ts';
 import { printVolumes } from './list.ts';
 
 const placeOn = (node: string) => ({ volume: `pvc-${node}`, node, path: `/v/pvc-${node}_x_a` });

@@ -1,8 +1,8 @@
 import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { operationOf } from '../../daemon/local-path/rules/operation.ts';
-import { lookupIn, type NodeLookup } from '../../daemon/local-path/rules/replication/copy-health.ts';
-import { replicationHealth } from '../../daemon/local-path/rules/replication/health.ts';
+import { operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
+import { lookupIn, type NodeLookup } from '../../daemon/volumes/replication/rules/copy-health.ts';
+import { replicationHealth } from '../../daemon/volumes/replication/rules/health.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { list } from '../objects/objects.ts';

@@ -2,9 +2,9 @@
 
 import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ClaimName } from '../../daemon/local-path/control-api/for-balsactl.ts';
-import { enforcesSize, sizeOf } from '../../daemon/local-path/rules/size.ts';
-import { localPathOf } from '../../daemon/local-path/rules/volume.ts';
+import { enforcesSize, sizeOf } from '../../daemon/volumes/directories/rules/size.ts';
+import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import type { ClaimName } from '../../daemon/volumes/entries/control-api/for-balsactl.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { NodesClient, NodeVolume, NodeVolumesResponse } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import type { MoveResponse, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';

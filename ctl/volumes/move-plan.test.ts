@@ -1,6 +1,6 @@
 import t from 'tap';
-import { freeSpaceAnnotation } from '../../daemon/local-path/rules/free-space.ts';
-import { localPathRootAnnotation } from '../../daemon/local-path/rules/volume.ts';
+import { freeSpaceAnnotation } from '../../daemon/volumes/directories/rules/free-space.ts';
+import { localPathRootAnnotation } from '../../daemon/volumes/directories/rules/volume.ts';
 import { planMoves } from './move-plan.ts';
 
 const nodeWith = (name: string, freeBytes: number) => {

@@ -2,9 +2,9 @@
 
 import { dirname } from 'node:path';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ClaimName } from '../../daemon/local-path/control-api/for-balsactl.ts';
-import { diskOf, freeSpaceTolerance } from '../../daemon/local-path/rules/free-space.ts';
-import { type LocalPath, localPathRootOf } from '../../daemon/local-path/rules/volume.ts';
+import { diskOf, freeSpaceTolerance } from '../../daemon/volumes/directories/rules/free-space.ts';
+import { type LocalPath, localPathRootOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import type { ClaimName } from '../../daemon/volumes/entries/control-api/for-balsactl.ts';
 import { formatBytes } from '../output/columns.ts';
 
 export interface MovingVolume extends ClaimName {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { localPathObject, orphansAnnotation } from '../../daemon/local-path/rules/volume.ts';
+import { localPathObject, orphansAnnotation } from '../../daemon/volumes/directories/rules/volume.ts';
 import { accept } from './accept.ts';
 import { remove, requestRemoval, waitForRemoval } from './remove.ts';
 

@@ -1,12 +1,12 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
-import { hasAnyCopyOn } from '../../daemon/local-path/rules/replication/node-rights.ts';
 import {
   directoryRemoved,
   isMissing,
   localPathObject,
   parseDirectoryName,
   usesDirectory,
-} from '../../daemon/local-path/rules/volume.ts';
+} from '../../daemon/volumes/directories/rules/volume.ts';
+import { hasAnyCopyOn } from '../../daemon/volumes/replication/rules/node-rights.ts';
 import {
   type ApplyResponse,
   type ControlClient,

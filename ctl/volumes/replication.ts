@@ -1,16 +1,17 @@
 // Shows the copies of replicated volumes, for `balsactl volume list` and `balsactl status`.
-import { isSilent, nodeLossCondition } from '../../daemon/apimachinery/balsa/node-loss.ts';
+
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { lookupIn } from '../../daemon/local-path/rules/replication/copy-health.ts';
+import { isSilent, nodeLossCondition } from '../../daemon/node-loss/rules/node-loss.ts';
+import { lookupIn } from '../../daemon/volumes/replication/rules/copy-health.ts';
 import {
   copyLine,
   lacksProtection,
   type ReplicationHealth,
   replicationHealth,
   verdictText,
-} from '../../daemon/local-path/rules/replication/health.ts';
-import { replicationAnnotation } from '../../daemon/local-path/rules/replication/record.ts';
+} from '../../daemon/volumes/replication/rules/health.ts';
+import { replicationAnnotation } from '../../daemon/volumes/replication/rules/record.ts';
 import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { fewServersCaveat } from '../losses/few-servers.ts';
 import { ifReadable } from '../losses/report.ts';

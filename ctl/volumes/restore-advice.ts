@@ -1,5 +1,9 @@
 // What `balsactl volume restore` says before it changes anything.
-import { groupRestoreCommand, isGroupComplete, lastOfCompleteGroup } from '../../daemon/restic/backup-groups.ts';
+import {
+  groupRestoreCommand,
+  isGroupComplete,
+  lastOfCompleteGroup,
+} from '../../daemon/volumes/backups/restic/backup-groups.ts';
 import type { RestoreBackupResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { formatBytes } from '../output/columns.ts';
 import { escapeControls } from '../output/terminal.ts';

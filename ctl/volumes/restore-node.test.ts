@@ -1,7 +1,7 @@
 import t from 'tap';
 import { node, pod } from '../../daemon/apimachinery/testing/objects.ts';
-import { volumeJobsAnnotation } from '../../daemon/local-path/rules/operation.ts';
-import { localPathObject } from '../../daemon/local-path/rules/volume.ts';
+import { localPathObject } from '../../daemon/volumes/directories/rules/volume.ts';
+import { volumeJobsAnnotation } from '../../daemon/volumes/operations/rules/operation.ts';
 import { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { restoreNode } from './restore-node.ts';
 

@@ -6,10 +6,12 @@ import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/cor
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf } from '../../daemon/apimachinery/volume-match.ts';
 import { confirm } from '../../daemon/lib/confirm.ts';
-import { diskOf } from '../../daemon/local-path/rules/free-space.ts';
-import { whyNodeTakesNoVolume } from '../../daemon/local-path/rules/move-target.ts';
-import { describeOperation, operationOf, withoutOperation } from '../../daemon/local-path/rules/operation.ts';
-import { operationFor } from '../../daemon/local-path/rules/operation-writes.ts';
+import {
+  consistentAlternativeTo,
+  lastOfCompleteGroup,
+  type Preference,
+} from '../../daemon/volumes/backups/restic/backup-groups.ts';
+import { diskOf } from '../../daemon/volumes/directories/rules/free-space.ts';
 import {
   classDirectoryOf,
   isMissing,
@@ -17,8 +19,10 @@ import {
   localPathOf,
   localPathRootOf,
   volumesDirectoryIn,
-} from '../../daemon/local-path/rules/volume.ts';
-import { consistentAlternativeTo, lastOfCompleteGroup, type Preference } from '../../daemon/restic/backup-groups.ts';
+} from '../../daemon/volumes/directories/rules/volume.ts';
+import { whyNodeTakesNoVolume } from '../../daemon/volumes/operations/rules/move-target.ts';
+import { describeOperation, operationOf, withoutOperation } from '../../daemon/volumes/operations/rules/operation.ts';
+import { operationFor } from '../../daemon/volumes/operations/rules/operation-writes.ts';
 import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { VolumeOperation, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';

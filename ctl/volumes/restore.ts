@@ -1,5 +1,5 @@
 import { confirm } from '../../daemon/lib/confirm.ts';
-import { groupRestoreCommand } from '../../daemon/restic/backup-groups.ts';
+import { groupRestoreCommand } from '../../daemon/volumes/backups/restic/backup-groups.ts';
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { messageOf } from '../client/errors.ts';
 import { type OutputFlags, tell } from '../output/output.ts';

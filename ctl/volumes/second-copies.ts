@@ -1,14 +1,14 @@
 // `balsactl volume accept --node` and `volume remove --node`, for a copy of a volume on another node.
 
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { acceptRequestFor, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import {
   operationAnnotation,
   operationOf,
   outcomesOf,
   type VolumeOperation,
-} from '../../daemon/local-path/rules/operation.ts';
-import { type OperationSpec, operationFor } from '../../daemon/local-path/rules/operation-writes.ts';
-import { acceptRequestFor, localPathOf } from '../../daemon/local-path/rules/volume.ts';
+} from '../../daemon/volumes/operations/rules/operation.ts';
+import { type OperationSpec, operationFor } from '../../daemon/volumes/operations/rules/operation-writes.ts';
 import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { patch } from '../objects/objects.ts';
 import type { VolumeRow } from './volume-rows.ts';

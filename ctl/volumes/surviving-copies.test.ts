@@ -1,6 +1,6 @@
 import t from 'tap';
-import { type CopyState, withReplication } from '../../daemon/local-path/rules/replication/record.ts';
-import { drbdAnnotation } from '../../daemon/local-path/rules/replication/report.ts';
+import { type CopyState, withReplication } from '../../daemon/volumes/replication/rules/record.ts';
+import { drbdAnnotation } from '../../daemon/volumes/replication/rules/report.ts';
 import { otherCopyWarning, whyBackupIsNotUsed } from './surviving-copies.ts';
 
 const nodeOf = (name: string, drbd = 'true') => ({

@@ -1,8 +1,8 @@
 // A lost node's replicated volumes have other copies, which are usually newer than any backup.
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { type Copy, isReplicated, replicationOf } from '../../daemon/local-path/rules/replication/record.ts';
-import { reportOf, whyNodeHoldsNoCopy } from '../../daemon/local-path/rules/replication/report.ts';
+import { type Copy, isReplicated, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
+import { reportOf, whyNodeHoldsNoCopy } from '../../daemon/volumes/replication/rules/report.ts';
 
 const otherCopyOf = (volume: PersistentVolume, lostNode: string): Copy | undefined =>
   replicationOf(volume)?.copies.find(({ node, state }) => node !== lostNode && state !== 'New');

@@ -1,8 +1,7 @@
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { statusOfOrphan } from '../../daemon/health/rules/volumes.ts';
 import { tryParseReport } from '../../daemon/lib/report-shape.ts';
-import { nodeMatchesVolume } from '../../daemon/local-path/rules/node-match.ts';
-import { leftoversAnnotation, operationOf } from '../../daemon/local-path/rules/operation.ts';
+import { nodeMatchesVolume } from '../../daemon/volumes/directories/rules/node-match.ts';
 import {
   directoriesShape,
   isMissing,
@@ -12,7 +11,8 @@ import {
   orphansOf,
   parseDirectoryName,
   usesDirectory,
-} from '../../daemon/local-path/rules/volume.ts';
+} from '../../daemon/volumes/directories/rules/volume.ts';
+import { leftoversAnnotation, operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { list } from '../objects/objects.ts';

@@ -1,6 +1,6 @@
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
-import { type LocalPath, makeRequestOf } from '../../daemon/local-path/rules/volume.ts';
+import { type LocalPath, makeRequestOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { list } from '../objects/objects.ts';
 

@@ -2,10 +2,10 @@ import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer, InformerHandler, InformerOptions } from '../client/informer.ts';
-import type { SuspectedNodes } from '../client/suspected-nodes.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { SuspectedNodes } from '../node-loss/rules/suspected-nodes.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import type { EvictionLimits } from './node/zone-disruption.ts';
 

@@ -1,3 +1,6 @@
+import { startFailoverController } from '../node-loss/pods/failover-controller.ts';
+import { startMayRunTwiceController } from '../node-loss/pods/may-run-twice-controller.ts';
+import { startRespreadController } from '../node-loss/pods/respread-controller.ts';
 import { startHorizontalPodAutoscaler } from './autoscaling/horizontal-pod-autoscaler.ts';
 import { startTokenCleaner } from './bootstrap/token-cleaner.ts';
 import { startCertificateApproving } from './certificates/csr-approving.ts';
@@ -22,9 +25,6 @@ import { startPodGarbageCollector } from './node/pod-garbage.ts';
 import { startTaintEvictionController } from './node/taint-eviction.ts';
 import { startResourceQuotaController } from './quota/resourcequota-controller.ts';
 import { startClusterRoleAggregation } from './rbac/clusterrole-aggregation.ts';
-import { startFailoverController } from './replacement/failover-controller.ts';
-import { startMayRunTwiceController } from './replacement/may-run-twice-controller.ts';
-import { startRespreadController } from './replacement/respread-controller.ts';
 import { startReplicaSetController, startReplicationController } from './replicaset/replica-controller.ts';
 import { startResourceClaimController } from './resourceclaim/resource-claim-controller.ts';
 import { startServiceCidrController } from './service/service-cidr-controller.ts';

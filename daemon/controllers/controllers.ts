@@ -1,10 +1,10 @@
 import type { Resource } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
-import { SuspectedNodes } from '../client/suspected-nodes.ts';
 import type { QueueBackground } from '../client/work-queue.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
+import { SuspectedNodes } from '../node-loss/rules/suspected-nodes.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import type { ControllerRow, ControllerSettings } from './controller-context.ts';
 import { controllerRows } from './controller-table.ts';

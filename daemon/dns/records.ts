@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import type { Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import type { IsReachable } from '../client/endpoint-reachability.ts';
 import { isIpv6 } from '../lib/ip.ts';
+import type { IsReachable } from '../node-loss/rules/endpoint-reachability.ts';
 import { type Answer, isValidName, type NameRecords, reverseNameOf } from './zone-format.ts';
 
 /** Seconds. Short, because endpoints come and go. */

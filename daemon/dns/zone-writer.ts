@@ -3,9 +3,9 @@ import { traefikKey } from '../apimachinery/balsa/traefik.ts';
 import type { Namespace, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, namespaces, services } from '../apimachinery/types/resources.ts';
-import type { IsReachable } from '../client/endpoint-reachability.ts';
 import type { Informer, SharedInformers } from '../client/informer.ts';
 import { inTimeSlices } from '../lib/time-slices.ts';
+import type { IsReachable } from '../node-loss/rules/endpoint-reachability.ts';
 import { apexRecords, clusterIpsOf, endpointsOf, reverseRecords, serviceKeyOf, serviceRecords } from './records.ts';
 import type { ZoneDirectory } from './zone-directory.ts';
 import {

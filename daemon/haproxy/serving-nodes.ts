@@ -1,11 +1,11 @@
-import { isSuspectedDown } from '../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../apimachinery/conditions.ts';
 import { validPort } from '../apimachinery/name-syntax.ts';
 import { publicIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
-import { reachableOrAll } from '../client/endpoint-reachability.ts';
 import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import * as shape from '../lib/report-shape.ts';
+import { reachableOrAll } from '../node-loss/rules/endpoint-reachability.ts';
+import { isSuspectedDown } from '../node-loss/rules/node-loss.ts';
 
 export type SourceName = 'ingress' | 'gateway';
 

@@ -1,8 +1,8 @@
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Service, ServicePort } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import { type IsReachable, reachableOrAll } from '../client/endpoint-reachability.ts';
 import { parseIp } from '../lib/ip.ts';
+import { type IsReachable, reachableOrAll } from '../node-loss/rules/endpoint-reachability.ts';
 import type { References } from './referenced-objects.ts';
 import type { Endpoint, Protocol, Upstream } from './routing.ts';
 

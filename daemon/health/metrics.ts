@@ -1,5 +1,4 @@
 import { Gauge, Registry } from 'prom-client';
-import { nodeLossCondition } from '../apimachinery/balsa/node-loss.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -8,6 +7,7 @@ import type { Stoppable } from '../lib/components/component.ts';
 import type { Logger } from '../lib/logger.ts';
 import { includeInApiMetrics } from '../lib/metrics/metrics.ts';
 import { inTimeSlices } from '../lib/time-slices.ts';
+import { nodeLossCondition } from '../node-loss/rules/node-loss.ts';
 import type { Observe } from './monitor.ts';
 import { podsByNode } from './pods-by-node.ts';
 import { capacityProblems, type NodeProblem, nodeProblems } from './rules/node-conditions.ts';

@@ -12,7 +12,6 @@ import {
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { apiError, isApiError } from '../apimachinery/api-error.ts';
 import { componentReportOf, componentsCondition } from '../apimachinery/balsa/component-report.ts';
-import { isSilent } from '../apimachinery/balsa/node-loss.ts';
 import { settingOverridesAnnotation } from '../apimachinery/balsa/setting-overrides.ts';
 import { isPodReady, isPodTerminal } from '../apimachinery/conditions.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
@@ -21,16 +20,16 @@ import { apiVersionOf, type KubernetesObject, type ObjectList } from '../apimach
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import * as resources from '../apimachinery/types/resources.ts';
 import { resourcePath } from '../client/resource-path.ts';
-import { type ClusterStore, isExternal } from '../cluster/cluster-store.ts';
-import { failingChecks } from '../cluster/control/readiness.ts';
-import type { RestCaller } from '../cluster/control/rest-caller.ts';
-import { readDiskFailureNote } from '../cluster/disk-failure-note.ts';
-import { readSilences } from '../cluster/stored-silences.ts';
+import { type ClusterStore, isExternal } from '../external-etcd/cluster-store.ts';
 import { within } from '../lib/bounded-wait.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { inTurns } from '../lib/in-turns.ts';
 import { flatMapInTimeSlices } from '../lib/time-slices.ts';
+import { isSilent } from '../node-loss/rules/node-loss.ts';
+import { failingChecks } from '../rpc/readiness.ts';
+import type { RestCaller } from '../rpc/rest-caller.ts';
+import { readDiskFailureNote } from '../store/disk-failure-note.ts';
 import { type Judgement, judgeObjects, type ListSource } from './judge.ts';
 import { podsByNode } from './pods-by-node.ts';
 import type { Problem } from './problem.ts';
@@ -39,6 +38,7 @@ import { nodeProblems } from './rules/node-conditions.ts';
 import { hasCompleted, hasFailed } from './rules/pod-trouble.ts';
 import { routeRules } from './rules/routes.ts';
 import { podRule, workloadRules } from './rules/workloads.ts';
+import { readSilences } from './stored-silences.ts';
 
 /** The answer names this many unhealthy pods or workloads, then counts. */
 const unhealthyShown = 20;

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { addSilence, endSilence, readSilences } from '../cluster/stored-silences.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { splitSilenced } from './silences.ts';
+import { addSilence, endSilence, readSilences } from './stored-silences.ts';
 
 const now = 1_800_000_000_000;
 const hourMs = 3_600_000;

@@ -1,4 +1,4 @@
-// Which problems an administrator has silenced. daemon/cluster/stored-silences.ts keeps the silences, and ends them.
+// Which problems an administrator has silenced. daemon/health/stored-silences.ts keeps the silences, and ends them.
 import type { Silence } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type Problem, subjectText } from './problem.ts';
 

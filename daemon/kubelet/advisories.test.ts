@@ -6,8 +6,8 @@ import t from 'tap';
 import { Image } from '../../proto/generated/cri/runtime/v1/api.ts';
 import { pod } from '../apimachinery/testing/objects.ts';
 import { containerSecurityContext } from './container/security-context.ts';
-import { renderContainerdConfig } from './containerd-config.ts';
 import { pullCredentials } from './images/pull-secrets.ts';
+import { renderContainerdConfig } from './runtime/containerd/config.ts';
 import { AccessControl } from './server/access.ts';
 import { createVolumeManager } from './volumes/volume-manager.ts';
 

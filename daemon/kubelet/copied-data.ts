@@ -7,9 +7,9 @@ import { namesIn, removeTree } from '../host/files.ts';
 import { isMountPoint } from '../host/mount-table.ts';
 import { ifMissing } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { containerdStateDir } from './containerd.ts';
 import { doubtAllLayers } from './images/durable-layers.ts';
-import { findShims } from './stray-shims.ts';
+import { containerdStateDir } from './runtime/containerd/containerd.ts';
+import { findShims } from './runtime/containerd/shims/stray-shims.ts';
 import { copiedMountsDirectory, moveCopiedMountsAside } from './volumes/copied-mounts.ts';
 
 const containerdDatabase = 'io.containerd.metadata.v1.bolt/meta.db';

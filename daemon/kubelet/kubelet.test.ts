@@ -9,7 +9,7 @@ import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
 import { type HollowOptions, HollowRuntime } from './hollow/hollow-runtime.ts';
 import type { Kubelet } from './kubelet.ts';
-import type { ContainerRuntime } from './runtime.ts';
+import type { ContainerRuntime } from './runtime/runtime.ts';
 import { startHollowKubelet } from './testing/hollow-node.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'balsa-kubelet-'));

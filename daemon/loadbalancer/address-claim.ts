@@ -9,7 +9,7 @@
 // - A holder that is cut off keeps its addresses, because the others may have died.
 // - A drained node keeps an address until another node announces it.
 // - Nodes without a report go by the order alone.
-import type { PathState } from '../client/reachability.ts';
+import type { PathState } from '../node-loss/rules/reachability.ts';
 import type { AnnouncerReport, ReportOrReason } from './announcer-reports.ts';
 
 /** `unchanged`: the node keeps the address if it has it, and does not announce it. */

@@ -3,7 +3,7 @@ import { nodes, services } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
-import { ReachabilityJudge } from '../reachability/judge.ts';
+import { ReachabilityJudge } from '../node-loss/reachability/judge.ts';
 import { startAnnouncer } from './announcer.ts';
 
 const [own, other, free] = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];

@@ -1,14 +1,14 @@
 // Which nodes' addresses each LoadBalancer Service gets, when there is no pool. Pure.
 
-import { isSuspectedDown } from '../apimachinery/balsa/node-loss.ts';
 import { findCondition } from '../apimachinery/conditions.ts';
 import { externalIpsOf, internalIpsOf, publicIpsOf } from '../apimachinery/node-addresses.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import { reachableOrAll } from '../client/endpoint-reachability.ts';
 import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import { own } from '../lib/own-keys.ts';
+import { reachableOrAll } from '../node-loss/rules/endpoint-reachability.ts';
+import { isSuspectedDown } from '../node-loss/rules/node-loss.ts';
 import { candidatesFor, eligibleNodes } from './announcing-node.ts';
 import { asksForAwsController } from './aws-services.ts';
 import { poolClass, wantsAddress } from './load-balancer-class.ts';

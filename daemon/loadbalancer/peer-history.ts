@@ -1,4 +1,4 @@
-import type { PathState, Unreachable } from '../client/reachability.ts';
+import type { PathState, Unreachable } from '../node-loss/rules/reachability.ts';
 import type { NodeView } from './address-claim.ts';
 import { holdSeconds } from './address-holder.ts';
 import type { ReportOrReason } from './announcer-reports.ts';

@@ -1,4 +1,3 @@
-import { certificateDates } from '../cluster/pki/certificate-dates.ts';
 import { isDisabled } from '../config/parts.ts';
 import { usesOwnContainerd } from '../config/runtime-options.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
@@ -9,6 +8,7 @@ import { kubeletLinkOf, linkKubeletDirectory } from '../kubelet/customary-link.t
 import { startMarkerProcess } from '../kubelet/marker-process.ts';
 import { warningOf } from '../lib/components/component.ts';
 import { canUseFallbackAddress, holdFallbackAddress } from '../network/fallback-address.ts';
+import { certificateDates } from '../pki/certificate-dates.ts';
 import * as agent from './agent.ts';
 import * as access from './agent-access.ts';
 import { changeRuntime } from './change-runtime.ts';

@@ -1,11 +1,11 @@
 import { existsSync, realpathSync } from 'node:fs';
 import type { Config } from '../config/config.ts';
 import { dockerSocketOf, type RuntimeOptions, socketOf, usesOwnContainerd } from '../config/runtime-options.ts';
-import { connectRuntime } from '../kubelet/cri.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
-import type { ContainerRuntime } from '../kubelet/runtime.ts';
-import { readRuntimeRecord, writeRuntimeRecord } from '../kubelet/runtime-record.ts';
+import { connectRuntime } from '../kubelet/runtime/cri.ts';
+import type { ContainerRuntime } from '../kubelet/runtime/runtime.ts';
+import { readRuntimeRecord, writeRuntimeRecord } from '../kubelet/runtime/runtime-record.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { NodeContext } from './node-env.ts';
 import { hasOwnContainerd, podUidsOf, withRuntime } from './resume-runtime.ts';

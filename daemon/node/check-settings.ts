@@ -6,11 +6,11 @@ import { parseAuthorizationConfig } from '../api/authorization/authorization-con
 import { parseEncryptionConfiguration } from '../api/encryption/configuration.ts';
 import { parseMaxStoredBytes } from '../api/registry/storage-limit.ts';
 import { readTextFile } from '../apimachinery/text-file.ts';
-import { parsePasswordFile } from '../cluster/backup/snapshot-password.ts';
-import type { Resolved } from '../cluster/settings/server-values.ts';
 import { parseBackupConfig } from '../config/backup-config.ts';
 import { describeConflict, profileConflict } from '../config/cis-profile.ts';
 import { type Config, ConfigError, validateConfig } from '../config/config.ts';
+import type { Resolved } from '../settings/server-values.ts';
+import { parsePasswordFile } from '../snapshots/snapshot-password.ts';
 import { accessOf } from './api-access.ts';
 
 /** Parses the file that an option names, if it names one. */

@@ -1,6 +1,6 @@
-import { removeCheckpoint } from '../cluster/checkpoint/files.ts';
-import { CheckpointWriter } from '../cluster/checkpoint/writer.ts';
+import { removeCheckpoint } from '../data-directory/checkpoint-files.ts';
 import { startPeriodicCheck } from '../lib/periodic.ts';
+import { CheckpointWriter } from '../offline/writer.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 
 const memberCheckMs = 5000;

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import t from 'tap';
-import { loadOrCreatePki, writePair } from '../cluster/pki/pki.ts';
 import { configFromArguments } from '../config/config.ts';
+import { loadOrCreatePki, writePair } from '../pki/pki.ts';
 import { createCa } from '../transport/tls/certificate.ts';
 import { describeFilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
 

@@ -2,9 +2,9 @@
 
 import { lstatSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { timeInName } from '../cluster/backup/snapshot-directory.ts';
-import { foreignPkiFiles, suppliedCaFiles } from '../cluster/pki/foreign-files.ts';
 import { makeDurableDirectory, renameDurably } from '../lib/replace-file.ts';
+import { foreignPkiFiles, suppliedCaFiles } from '../pki/foreign-files.ts';
+import { timeInName } from '../snapshots/snapshot-directory.ts';
 import { ownEntries } from './data-directory.ts';
 
 /** balsad's entries in those of its directories that may also hold the administrator's. `pki/` has its own list. */

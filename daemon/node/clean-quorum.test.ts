@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { markRemoved } from '../cluster/left-cluster.ts';
+import { markRemoved } from '../data-directory/left-cluster.ts';
 import { configKey } from '../raft/replica-disk.ts';
 import { openStore } from '../store/embedded/native.ts';
 import { quorumWarning } from './clean-quorum.ts';

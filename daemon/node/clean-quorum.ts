@@ -1,7 +1,7 @@
 // Warns of the effect of `--clean` on the quorum, if this server is still a member of the store.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { wasRemoved } from '../cluster/left-cluster.ts';
+import { wasRemoved } from '../data-directory/left-cluster.ts';
 import { errorMessage } from '../lib/errors.ts';
 
 async function countVoters(directory: string): Promise<number> {

@@ -1,13 +1,13 @@
 // Saves the store of a cluster's only server, so that `--clean --keep-volumes` leaves a way back to the cluster.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { draftOf } from '../cluster/backup/replace-state.ts';
-import { defaultSnapshotDirectory } from '../cluster/backup/snapshot-destination.ts';
-import { draftIn, timeInName, writeSnapshot } from '../cluster/backup/snapshot-directory.ts';
-import { withStoreCopy } from '../cluster/backup/store-copy.ts';
-import { snapshotBytes } from '../cluster/backup/take-snapshot.ts';
 import type { Config } from '../config/config.ts';
 import type { Logger } from '../lib/logger.ts';
+import { draftOf } from '../snapshots/replace-state.ts';
+import { defaultSnapshotDirectory } from '../snapshots/snapshot-destination.ts';
+import { draftIn, timeInName, writeSnapshot } from '../snapshots/snapshot-directory.ts';
+import { withStoreCopy } from '../snapshots/store-copy.ts';
+import { snapshotBytes } from '../snapshots/take-snapshot.ts';
 
 /** Returns the snapshot's path. */
 export async function saveLastSnapshot(config: Config, logger: Logger): Promise<string> {

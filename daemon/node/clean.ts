@@ -2,27 +2,31 @@ import { existsSync } from 'node:fs';
 import { realpath, rm, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { claimDataFormat, hasDataFormat } from '../cluster/data-format.ts';
-import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
-import { wasRemoved } from '../cluster/left-cluster.ts';
-import { readRememberedSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
 import { usesOwnContainerd } from '../config/runtime-options.ts';
+import { claimDataFormat, hasDataFormat } from '../data-directory/data-format.ts';
+import { wasRemoved } from '../data-directory/left-cluster.ts';
+import { hasMarker } from '../data-directory/store-choice.ts';
 import { removePortSharing } from '../dns/port-sharing.ts';
 import { stopResponder } from '../dns/responder.ts';
 import { stopHaproxy } from '../haproxy/haproxy.ts';
 import { namesIn, removeTree } from '../host/files.ts';
 import { isBelow, isMountPoint, mountsBelow, unmountBelow } from '../host/mount-table.ts';
-import { removeAllPods } from '../kubelet/containerd.ts';
 import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { importRecordFile, uploadedNames } from '../kubelet/images/imported-images.ts';
-import { removePodLogs } from '../kubelet/pod-logs.ts';
+import { removePodLogs } from '../kubelet/logs/pod-logs.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
-import { readRuntimeRecord } from '../kubelet/runtime-record.ts';
+import { removeAllPods } from '../kubelet/runtime/containerd/containerd.ts';
+import { readRuntimeRecord } from '../kubelet/runtime/runtime-record.ts';
 import { confirm } from '../lib/confirm.ts';
 import { errorMessage, ifMissing } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/address-holder.ts';
+import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
+import { ownCniConfigPath, writeLoopbackCniConfig } from '../network/cni-config.ts';
+import { removeNetwork } from '../network/network.ts';
+import { removeProxyRules } from '../proxy/proxy.ts';
+import { readRememberedSettings } from '../settings/node-settings.ts';
 import {
   defaultVolumesDirectory,
   describeVolumePlan,
@@ -30,11 +34,7 @@ import {
   loadStopCopies,
   planVolumes,
   unmountImages,
-} from '../local-path/node/index.ts';
-import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
-import { ownCniConfigPath, writeLoopbackCniConfig } from '../network/cni-config.ts';
-import { removeNetwork } from '../network/network.ts';
-import { removeProxyRules } from '../proxy/proxy.ts';
+} from '../volumes/entries/node/index.ts';
 import { describeFilePlan, type FilePlan, findAdministratorFiles, moveCasAside } from './clean-files.ts';
 import { isMemberOfStore, quorumWarning } from './clean-quorum.ts';
 import { ownEntries, sharedDirectories } from './data-directory.ts';

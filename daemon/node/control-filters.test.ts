@@ -11,10 +11,10 @@ import { ApiCallFilters, type ServingApi } from '../api/filters/call-filters.ts'
 import { newCa } from '../api/testing/certificates.ts';
 import { startTestingServer } from '../api/testing/server.ts';
 import { clusterrolebindings, serviceaccounts } from '../apimachinery/types/resources.ts';
-import { administrative, duplex, streaming, unary } from '../cluster/control/call-adapters.ts';
-import { serveService } from '../cluster/control/serve-call.ts';
+import { serveService } from '../control-api/serve-call.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
+import { administrative, duplex, streaming, unary } from '../rpc/call-adapters.ts';
 import { frame, Unframer } from '../transport/grpc/framing.ts';
 import { startGrpcServer } from '../transport/grpc/server.ts';
 import { grpcStatus } from '../transport/grpc/status.ts';

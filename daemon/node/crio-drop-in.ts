@@ -1,7 +1,7 @@
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
-import { cgroupHost } from '../kubelet/containerd-config.ts';
-import { renderCrioDropIn } from '../kubelet/crio-config.ts';
+import { cgroupHost } from '../kubelet/runtime/containerd/config.ts';
+import { renderCrioDropIn } from '../kubelet/runtime/crio/crio-config.ts';
 import { isInstalled } from '../lib/program-path.ts';
 import { cniDirectoriesOf } from './agent.ts';
 

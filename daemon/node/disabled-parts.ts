@@ -30,7 +30,6 @@ import { isIpv6 } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/address-holder.ts';
 import { withdrawNodeAddresses } from '../loadbalancer/node-balancer-controller.ts';
-import { localPathProvisioner } from '../local-path/rules/volume.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
 import { removeServiceAddress, removeServiceAddressesIn } from '../netlink/service-address.ts';
 import { applySysctls, forwardingSysctls } from '../netlink/sysctls.ts';
@@ -47,6 +46,7 @@ import { keyFileOf } from '../network/wireguard/key.ts';
 import { writeReport } from '../network/wireguard/node-report.ts';
 import { removeWireguardFiles } from '../network/wireguard/wireguard.ts';
 import { cleanupBackends } from '../proxy/backends.ts';
+import { localPathProvisioner } from '../volumes/directories/rules/volume.ts';
 import { administrator } from './identities.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 

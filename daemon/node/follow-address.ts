@@ -1,8 +1,8 @@
 import { fallbackNodeIp } from '../apimachinery/node-addresses.ts';
-import { readMembership } from '../cluster/join/membership-file.ts';
 import { watchNodeIp, watchNodeIpv6 } from '../config/address-watch.ts';
 import type { Config } from '../config/config.ts';
 import { type HostAddress, hostAddresses } from '../config/host-facts.ts';
+import { readMembership } from '../data-directory/membership-file.ts';
 import type { Logger } from '../lib/logger.ts';
 import { canUseFallbackAddress } from '../network/fallback-address.ts';
 

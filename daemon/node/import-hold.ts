@@ -1,5 +1,5 @@
 // Keeps the leader's components stopped while `balsactl migrate import` holds the cluster.
-import { describeHold } from '../cluster/import-hold.ts';
+import { describeHold } from '../k3s/import-hold.ts';
 import { holdsCluster, importKey, readImportRecord } from '../store/import-record.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 

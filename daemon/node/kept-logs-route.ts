@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { KeptLogsRequest, KeptLogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type AdministratorRoute, administratorRoute } from '../cluster/administrator-route.ts';
 import type { Config } from '../config/config.ts';
-import { keptLogsDirectory, readKeptLogs } from '../kubelet/kept-logs.ts';
+import { keptLogsDirectory, readKeptLogs } from '../kubelet/logs/kept-logs.ts';
+import { type AdministratorRoute, administratorRoute } from '../rpc/administrator-route.ts';
 
 /** The server that asks has checked the rights of its caller. */
 export const keptLogsRoute = ({ dataDir }: Config): AdministratorRoute =>

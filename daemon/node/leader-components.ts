@@ -1,7 +1,7 @@
-import type { LeaderWatchdog } from '../cluster/leader-watchdog.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
 import type { RouteStatusWriter } from '../haproxy/serving-nodes.ts';
+import type { LeaderWatchdog } from '../leader-election/leader-watchdog.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import * as agent from './agent.ts';
 import { backsUp, hasPool, type NodeRows, on, usesEtcd } from './component-rows.ts';

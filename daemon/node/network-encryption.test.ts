@@ -1,7 +1,7 @@
 import t from 'tap';
-import { type SettingsRecord, settleNewCluster } from '../cluster/settings/settings-record.ts';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
+import { type SettingsRecord, settleNewCluster } from '../settings/settings-record.ts';
 import { encryptionOfNewCluster } from './network-encryption.ts';
 
 const logger = createLogger('test', 'silent');

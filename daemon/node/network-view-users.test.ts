@@ -8,7 +8,6 @@ import { applyDelta, deltaOf } from '../apimachinery/network-view/deltas.ts';
 import { reducerOf } from '../apimachinery/network-view/reduce.ts';
 import { internalIpsOf, nodeIpsAnnotation } from '../apimachinery/node-addresses.ts';
 import { endpointslices, namespaces, nodes, pods, services } from '../apimachinery/types/resources.ts';
-import { withLocalEndpoints } from '../cluster/checkpoint/local-endpoints.ts';
 import { serviceRecords } from '../dns/records.ts';
 import { ownAddresses } from '../gateway/addresses.ts';
 import { mayReach } from '../haproxy/reachability.ts';
@@ -23,6 +22,7 @@ import { policyRules } from '../network/policy/policy-rules.ts';
 import { StartingPods } from '../network/policy/starting-pods.ts';
 import { wireguardInputsOf } from '../network/wireguard/node-report.ts';
 import { wireguardPeers } from '../network/wireguard/peers.ts';
+import { withLocalEndpoints } from '../offline/local-endpoints.ts';
 import { healthCheckOf, serviceRules } from '../proxy/service-port-rules.ts';
 
 const cluster = fc.iterator(fc.nat(99), { minLength: Number.POSITIVE_INFINITY }).map((numbers) => {

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { encryptionLockout } from '../apimachinery/balsa/network-encryption.ts';
-import { hasMarker } from '../cluster/external-etcd/store-choice.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
+import { hasMarker } from '../data-directory/store-choice.ts';
 import { isIpv6, nthAddress } from '../lib/ip.ts';
 import { loadNetlink, type Route } from '../netlink/netlink.ts';
 import { describeLockout } from '../network/overlap.ts';

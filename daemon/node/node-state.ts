@@ -1,10 +1,10 @@
 import type { ApiServer } from '../api/api-server.ts';
 import type { ServingApi } from '../api/filters/call-filters.ts';
-import type { NodeRemoval } from '../cluster/control/node-removal.ts';
-import type { LeaderWatchdog } from '../cluster/leader-watchdog.ts';
-import type { ServerSettings } from '../cluster/settings/server-settings.ts';
 import type { ListSource } from '../health/judge.ts';
+import type { LeaderWatchdog } from '../leader-election/leader-watchdog.ts';
+import type { NodeRemoval } from '../membership/removal/node-removal.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
+import type { ServerSettings } from '../settings/server-settings.ts';
 import type { AcceptConnection } from '../transport/shared-port/port-router.ts';
 import type { StoreSyncs } from './disks.ts';
 import type { SharedPlugins } from './shared-plugins.ts';

@@ -11,22 +11,18 @@
 //    the one that containerd was started for, start the table again with those settings.
 //
 // Stopping the node stops its components, and leaves its pods running.
-import { isExternal } from '../cluster/cluster-store.ts';
-import { claimDataFormat } from '../cluster/data-format.ts';
-import { refuseEmptyStart } from '../cluster/earlier-cluster.ts';
-import { etcdClientOptions } from '../cluster/external-etcd/client-options.ts';
-import { requireSameStore } from '../cluster/external-etcd/store-choice.ts';
-import { joinedCluster } from '../cluster/join/join-client.ts';
-import { readMembership, withMembership } from '../cluster/join/membership-file.ts';
-import { keepK3sDefaults } from '../cluster/k3s-files.ts';
-import { refuseRemoved } from '../cluster/left-cluster.ts';
-import { NodeSettings } from '../cluster/settings/node-settings.ts';
-import type { Startup } from '../cluster/startup.ts';
-import { isTransientStoreError } from '../cluster/store-retry.ts';
+
 import type { Config } from '../config/config.ts';
 import { lastNodeName } from '../config/last-node-name.ts';
 import { isDisabled } from '../config/parts.ts';
+import { claimDataFormat } from '../data-directory/data-format.ts';
+import { refuseRemoved } from '../data-directory/left-cluster.ts';
+import { readMembership, withMembership } from '../data-directory/membership-file.ts';
+import { requireSameStore } from '../data-directory/store-choice.ts';
+import { etcdClientOptions } from '../external-etcd/client-options.ts';
+import { isExternal } from '../external-etcd/cluster-store.ts';
 import { findOtherUnreadable, refuseUnreadableIdentity } from '../host/unreadable-files.ts';
+import { keepK3sDefaults } from '../k3s/k3s-files.ts';
 import { refuseReplacedUnderPods } from '../kubelet/copied-data.ts';
 import { unlessAborted } from '../lib/bounded-wait.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
@@ -35,13 +31,18 @@ import { httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/metrics.ts';
 import { collectProcessMetrics } from '../lib/metrics/process-metrics.ts';
+import type { Startup } from '../lib/startup.ts';
 import { isHostRebooting } from '../lib/systemd/reboot.ts';
 import { countBuffersWithHeap } from '../lib/v8/external-memory.ts';
 import { optimizeOnlyHotCode } from '../lib/v8/late-optimization.ts';
 import { keepTickShape } from '../lib/v8/tick-shape.ts';
 import { keepYoungGenerationSmall, limitYoungGeneration } from '../lib/v8/young-generation.ts';
 import { version } from '../lib/version.ts';
+import { refuseEmptyStart } from '../membership/earlier-cluster.ts';
+import { joinedCluster } from '../membership/join/join-client.ts';
+import { isTransientStoreError } from '../membership/store-retry.ts';
 import { canUseFallbackAddress } from '../network/fallback-address.ts';
+import { NodeSettings } from '../settings/node-settings.ts';
 import { componentReport, measureComponents, withLeaderMark } from './component-health.ts';
 import { nodeComponents } from './components.ts';
 import { makePrivateDataDirectory } from './data-directory.ts';
@@ -106,7 +107,7 @@ async function handOver(
       !(await isHostRebooting().catch((err: unknown) => logger.warn({ err }, 'cannot tell whether this is a reboot')))
     )
       return;
-    const { waitUntilNodeMayReboot } = await import('../cluster/reboot-wait.ts');
+    const { waitUntilNodeMayReboot } = await import('../membership/drain/reboot-wait.ts');
     await waitUntilNodeMayReboot(config, logger, onWaiting);
   };
   const kubelet = () => (role.includes('agent') ? manager.get('kubelet') : undefined);

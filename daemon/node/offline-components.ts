@@ -1,15 +1,15 @@
 import { once } from 'node:events';
-import type { PathJudge } from '../client/reachability.ts';
-import type { CheckpointClient } from '../cluster/checkpoint/checkpoint-client.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled, type Part } from '../config/parts.ts';
 import type { Router } from '../haproxy/router.ts';
-import type { Containerd } from '../kubelet/containerd.ts';
 import { startKubelet } from '../kubelet/kubelet.ts';
+import type { Containerd } from '../kubelet/runtime/containerd/containerd.ts';
 import { type ComponentTable, componentsOf } from '../lib/components/component.ts';
 import { withNextAddresses } from '../network/address-request.ts';
 import { ipamDirOf } from '../network/cni-config.ts';
 import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
+import type { PathJudge } from '../node-loss/rules/reachability.ts';
+import type { CheckpointClient } from '../offline/checkpoint-client.ts';
 import * as agent from './agent.ts';
 import * as routes from './routes.ts';
 

@@ -1,10 +1,11 @@
 // Options that cannot work: refused before the node starts, or logged and shown in its status while it runs.
-import { judgeOptions } from '../cluster/option-problems.ts';
+
 import { listenProblem, optionProblems } from '../config/checks/problems.ts';
 import { ineffectiveOptions } from '../config/ineffective-options.ts';
 import type { Config } from '../config/options.ts';
 import { ConfigError } from '../config/parse.ts';
 import type { Logger } from '../lib/logger.ts';
+import { judgeOptions } from '../settings/option-problems.ts';
 
 const logged = new Set<string>();
 

@@ -3,16 +3,16 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { drainedLabel } from '../apimachinery/balsa/drained-label.ts';
-import { isBeingReplaced } from '../apimachinery/balsa/pod-replacement.ts';
 import { isNodeReady, isPodActive, isPodReady } from '../apimachinery/conditions.ts';
 import type { DeploymentStrategy } from '../apimachinery/types/apps-v1.ts';
 import type { PodSpec } from '../apimachinery/types/core-v1.ts';
 import { deployments, nodes, poddisruptionbudgets, pods, services } from '../apimachinery/types/resources.ts';
-import { type Drainer, drain } from '../cluster/control/drain.ts';
 import { objectKey } from '../controllers/object-key.ts';
 import { HollowRuntime } from '../kubelet/hollow/hollow-runtime.ts';
 import { startHollowKubelet } from '../kubelet/testing/hollow-node.ts';
 import { eventually } from '../lib/testing/eventually.ts';
+import { type Drainer, drain } from '../membership/drain/drain.ts';
+import { isBeingReplaced } from '../node-loss/rules/pod-replacement.ts';
 import { administrator, systemUser } from './identities.ts';
 import { startInProcessCluster } from './testing/in-process-cluster.ts';
 

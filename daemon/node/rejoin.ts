@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { finishReplacement } from '../cluster/backup/replace-state.ts';
-import { requireStoreClosed } from '../cluster/backup/store-holder.ts';
-import { claimDataFormat } from '../cluster/data-format.ts';
-import { etcdClientOptions } from '../cluster/external-etcd/client-options.ts';
-import { awaitAdmission, rejoinConfig, rejoinToken, replaceIdentity } from '../cluster/join/replace-identity.ts';
-import type { JoinToken } from '../cluster/join/token.ts';
-import { claimRunDir, holderOf, stopDaemon } from '../cluster/run-dir.ts';
 import type { Config } from '../config/config.ts';
 import { serviceOptionsFile } from '../config/environment-file.ts';
+import { claimDataFormat } from '../data-directory/data-format.ts';
+import { claimRunDir, holderOf, stopDaemon } from '../data-directory/run-dir.ts';
+import { etcdClientOptions } from '../external-etcd/client-options.ts';
 import { errorMessage } from '../lib/errors.ts';
+import { awaitAdmission, rejoinConfig, rejoinToken, replaceIdentity } from '../membership/join/replace-identity.ts';
+import type { JoinToken } from '../membership/join/token.ts';
+import { finishReplacement } from '../snapshots/replace-state.ts';
+import { requireStoreClosed } from '../snapshots/store-holder.ts';
 import { findRunRecord, readRunRecord } from './run-record.ts';
 import { belongsToService, startService, stopService } from './service.ts';
 

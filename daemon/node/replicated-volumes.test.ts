@@ -15,21 +15,16 @@ import {
   storageclasses,
 } from '../apimachinery/types/resources.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
-import { type Drainer, drain } from '../cluster/control/drain.ts';
 import { silentLogger as logger } from '../controllers/testing/test-cluster.ts';
 import { systemClock } from '../lib/clock.ts';
 import { eventually, eventuallySucceeds } from '../lib/testing/eventually.ts';
-import { replicateOnDemand } from '../local-path/leader/replication/on-demand.ts';
-import {
-  freeSpace,
-  ready,
-  storageNode,
-  verdict,
-} from '../local-path/leader/replication/testing/replicating-cluster.ts';
-import { replicationAnnotation, replicationOf, secretOf } from '../local-path/rules/replication/record.ts';
-import { drbdAnnotation } from '../local-path/rules/replication/report.ts';
-import { afterTransition, type NodeTransitionName } from '../local-path/rules/replication/transitions.ts';
-import { localPathProvisioner } from '../local-path/rules/volume.ts';
+import { type Drainer, drain } from '../membership/drain/drain.ts';
+import { localPathProvisioner } from '../volumes/directories/rules/volume.ts';
+import { replicateOnDemand } from '../volumes/replication/leader/on-demand.ts';
+import { freeSpace, ready, storageNode, verdict } from '../volumes/replication/leader/testing/replicating-cluster.ts';
+import { replicationAnnotation, replicationOf, secretOf } from '../volumes/replication/rules/record.ts';
+import { drbdAnnotation } from '../volumes/replication/rules/report.ts';
+import { afterTransition, type NodeTransitionName } from '../volumes/replication/rules/transitions.ts';
 import { administrator } from './identities.ts';
 import { startInProcessCluster } from './testing/in-process-cluster.ts';
 

@@ -1,7 +1,6 @@
 /** The wiring of HAProxy and of its two sources of routes, Ingresses and Gateways. Either can be absent. */
 
 import { ingressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
-import type { Reachability } from '../client/reachability.ts';
 import type { Config } from '../config/config.ts';
 import { kebab, optionRows } from '../config/options.ts';
 import { hasIngressPort, isDisabled } from '../config/parts.ts';
@@ -12,6 +11,7 @@ import { startIngress } from '../ingress/ingress.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { canonicalIp } from '../lib/ip.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { Reachability } from '../node-loss/rules/reachability.ts';
 import type { Clients } from './agent.ts';
 
 type Context = { readonly config: Config; readonly logger: Logger };

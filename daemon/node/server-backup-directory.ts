@@ -2,7 +2,7 @@ import { backupConfigOf } from '../config/backup-config.ts';
 import type { Config } from '../config/config.ts';
 import { isSharedFileSystem, mountOf } from '../host/mount-table.ts';
 import { isolatedFiles } from '../lib/isolated-files/isolated-files.ts';
-import { isDirectory } from '../restic/errors.ts';
+import { isDirectory } from '../volumes/backups/restic/errors.ts';
 
 /** Returns the backup repository, if it is a directory that this server does not mount from a share. */
 export async function unsharedBackupDirectory(config: Config): Promise<string | undefined> {

@@ -3,9 +3,9 @@ import t from 'tap';
 import { nodes, persistentvolumes } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { locationDigestOf } from '../config/backup-config.ts';
-import { issueToken } from '../local-path/rules/gateway-token.ts';
-import { requestOperation } from '../local-path/rules/operation-writes.ts';
-import { localPathObject } from '../local-path/rules/volume.ts';
+import { issueToken } from '../volumes/backups/rules/gateway-token.ts';
+import { localPathObject } from '../volumes/directories/rules/volume.ts';
+import { requestOperation } from '../volumes/operations/rules/operation-writes.ts';
 import { accessFor } from './server-backup-gateway.ts';
 
 t.test("a job's token opens only the repository for which it was issued", async (t) => {

@@ -4,9 +4,9 @@ import type { ApiClient } from '../client/api-client.ts';
 import { backupConfigOf, locationDigestOf } from '../config/backup-config.ts';
 import type { Config } from '../config/config.ts';
 import type { Logger } from '../lib/logger.ts';
-import { grantOf } from '../local-path/rules/gateway-token.ts';
-import { BackupGateway, type GatewayAccess } from '../restic/gateway.ts';
-import { repositoryIn } from '../restic/volume-repositories.ts';
+import { BackupGateway, type GatewayAccess } from '../volumes/backups/restic/gateway.ts';
+import { repositoryIn } from '../volumes/backups/restic/volume-repositories.ts';
+import { grantOf } from '../volumes/backups/rules/gateway-token.ts';
 
 interface GatewayOptions {
   readonly client: ApiClient;

@@ -1,14 +1,14 @@
 // The wiring of the scheduled backups. It is loaded only where --backup-config is set.
 
 import { createEventRecorder } from '../client/event-recorder.ts';
-import { backUpCluster } from '../cluster/backup/back-up-cluster.ts';
-import { withClusterSnapshot } from '../cluster/backup/repository-snapshots.ts';
-import { isExternal } from '../cluster/cluster-store.ts';
 import { backupConfigOf, isReadOnlyMessage } from '../config/backup-config.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
+import { isExternal } from '../external-etcd/cluster-store.ts';
 import { DiskReserve } from '../host/disk-reserve.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
+import { backUpCluster } from '../snapshots/back-up-cluster.ts';
+import { withClusterSnapshot } from '../snapshots/repository-snapshots.ts';
 import {
   BackupController,
   type BackupRunWatch,
@@ -16,11 +16,11 @@ import {
   backupStatuses,
   resticActions,
   watchBackupRuns,
-} from '../local-path/leader/backups/index.ts';
-import { backupOriginOf } from '../local-path/rules/backup-ownership.ts';
-import { scheduleUser } from '../restic/backups.ts';
-import { keepCacheAbove } from '../restic/cache.ts';
-import { staleLockMs } from '../restic/run-restic.ts';
+} from '../volumes/backups/leader/index.ts';
+import { scheduleUser } from '../volumes/backups/restic/backups.ts';
+import { keepCacheAbove } from '../volumes/backups/restic/cache.ts';
+import { staleLockMs } from '../volumes/backups/restic/run-restic.ts';
+import { backupOriginOf } from '../volumes/backups/rules/backup-ownership.ts';
 import { administrator } from './identities.ts';
 import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';

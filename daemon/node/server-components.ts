@@ -1,11 +1,11 @@
+import type { ApiAddressHolder } from '../api-address/api-address.ts';
 import { isApiError } from '../apimachinery/api-error.ts';
-import type { ApiAddressHolder } from '../cluster/api-address.ts';
-import { certificateDates } from '../cluster/pki/certificate-dates.ts';
-import { wideRightsWarning } from '../cluster/pki/wide-rights.ts';
-import { SecretsKeys } from '../cluster/secrets-encryption/secrets-keys.ts';
 import type { Notifier } from '../health/notifications/notifier.ts';
 import { certificateWarning, snapshotWarning } from '../health/rules/host-warnings.ts';
-import type { BackupRunWatch } from '../local-path/leader/backups/index.ts';
+import { certificateDates } from '../pki/certificate-dates.ts';
+import { wideRightsWarning } from '../pki/wide-rights.ts';
+import { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
+import type { BackupRunWatch } from '../volumes/backups/leader/index.ts';
 import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
 import { fromServer } from './load-server.ts';
 import { setNetworkEncryption } from './network-encryption.ts';

@@ -1,11 +1,11 @@
 // Lists and copies the images of nodes for a node's removal. This module is loaded only then.
 import { Readable } from 'node:stream';
 import type { NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
-import { askKubelet } from '../cluster/control/images.ts';
-import type { ImageTransfer } from '../cluster/control/only-images.ts';
-import { inProcessCaller } from '../cluster/control/rest-caller.ts';
+import { askKubelet } from '../control-api/images.ts';
 import { readRemoteImage, verifiedArchive } from '../kubelet/images/sharing/verified-archive.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
+import type { ImageTransfer } from '../membership/drain/only-images.ts';
+import { inProcessCaller } from '../rpc/rest-caller.ts';
 import { administrator } from './identities.ts';
 import { askImageSource, type ImageSourceAccess, offerOf } from './server-image-relay.ts';
 

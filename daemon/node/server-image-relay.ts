@@ -20,13 +20,13 @@ import {
 import { isMirrorPod } from '../apimachinery/mirror-pod.ts';
 import { configmaps, nodes, pods, secrets } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { inProcessCaller } from '../cluster/control/rest-caller.ts';
-import { isUnknownPath } from '../cluster/control/rest-response.ts';
-import { findImportedImage, findPulledImage } from '../cluster/image-sources.ts';
+import { findImportedImage, findPulledImage } from '../control-api/image-sources.ts';
 import { anyone, secretGrant } from '../kubelet/images/pull-records.ts';
 import { imagesOfPod } from '../kubelet/images/reference.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
 import { errorMessage } from '../lib/errors.ts';
+import { inProcessCaller } from '../rpc/rest-caller.ts';
+import { isUnknownPath } from '../rpc/rest-response.ts';
 import { textChunks } from '../transport/http/client.ts';
 import { administrator } from './identities.ts';
 

@@ -1,11 +1,11 @@
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
-import type { PathState } from '../client/reachability.ts';
-import { NodeLossMonitor } from '../cluster/node-loss/node-loss-monitor.ts';
-import { askWitness } from '../cluster/node-loss/witness.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
 import { systemClock } from '../lib/clock.ts';
-import { gatewayProbe } from '../reachability/gateway-probe.ts';
+import { gatewayProbe } from '../node-loss/reachability/gateway-probe.ts';
+import type { PathState } from '../node-loss/rules/reachability.ts';
+import { NodeLossMonitor } from '../node-loss/verdicts/node-loss-monitor.ts';
+import { askWitness } from '../node-loss/verdicts/witness.ts';
 import { isAnswer, probeTcpPatiently } from '../transport/tcp-probe.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
 import type { TcpAddress } from '../transport/tunnel/tunnel.ts';

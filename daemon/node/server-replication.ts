@@ -1,11 +1,11 @@
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
-import { isExternal } from '../cluster/cluster-store.ts';
+import { isExternal } from '../external-etcd/cluster-store.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Stoppable } from '../lib/components/component.ts';
-import { type Kubelets, replicateOnDemand } from '../local-path/leader/index.ts';
 import { requestText } from '../transport/http/client.ts';
+import { type Kubelets, replicateOnDemand } from '../volumes/entries/leader/index.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { kubeletAddressOf, probeMachine } from './server-node-loss.ts';
 

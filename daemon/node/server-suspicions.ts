@@ -1,6 +1,6 @@
-import { followLeaderSuspicions } from '../cluster/node-loss/leader-suspicions.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Stoppable } from '../lib/components/component.ts';
+import { followLeaderSuspicions } from '../node-loss/verdicts/leader-suspicions.ts';
 import { createReachabilityJudge } from './agent.ts';
 import { systemUser } from './identities.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';

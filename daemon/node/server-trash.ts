@@ -1,9 +1,9 @@
 // The wiring of a server's calls to the trash of the nodes.
 import type { ApiClient } from '../client/api-client.ts';
-import type { LivePki } from '../cluster/pki/live-pki.ts';
-import { type Kubelets, nodeTrash } from '../local-path/leader/index.ts';
-import type { NodeTrash } from '../local-path/rules/trash.ts';
+import type { LivePki } from '../pki/live-pki.ts';
 import { liveAgent } from '../transport/tls/live-agent.ts';
+import { type Kubelets, nodeTrash } from '../volumes/entries/leader/index.ts';
+import type { NodeTrash } from '../volumes/trash/rules/trash.ts';
 import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
 
 /** Each call has a connection of its own, so the result holds nothing that must be stopped. */

@@ -1,10 +1,13 @@
 import { persistentvolumeclaims, persistentvolumes, pods } from '../apimachinery/types/resources.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
-import type { LivePki } from '../cluster/pki/live-pki.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
 import type { Config } from '../config/config.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { ComponentProblem } from '../lib/components/component.ts';
+import type { LivePki } from '../pki/live-pki.ts';
+import { live } from '../transport/tls/live.ts';
+import { liveAgent } from '../transport/tls/live-agent.ts';
+import { missingBackupsWarning } from '../volumes/backups/rules/missing-backups.ts';
 import {
   cloneSteps,
   convertSteps,
@@ -16,11 +19,8 @@ import {
   secondCopySteps,
   trashSteps,
   VolumeOperationController,
-} from '../local-path/leader/index.ts';
-import type { StreamJobs } from '../local-path/rules/job.ts';
-import { missingBackupsWarning } from '../local-path/rules/missing-backups.ts';
-import { live } from '../transport/tls/live.ts';
-import { liveAgent } from '../transport/tls/live-agent.ts';
+} from '../volumes/entries/leader/index.ts';
+import type { StreamJobs } from '../volumes/operations/rules/job.ts';
 import { administrator } from './identities.ts';
 import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';

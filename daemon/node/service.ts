@@ -1,9 +1,9 @@
 // The systemd service, for commands that stop or start the node that it runs.
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { holderOf } from '../cluster/run-dir.ts';
 import { type Config, loadConfig } from '../config/config.ts';
 import { readVariables, serviceOptionsFile } from '../config/environment-file.ts';
+import { holderOf } from '../data-directory/run-dir.ts';
 import { runProgram } from '../lib/run-program.ts';
 
 const unit = 'balsad.service';

@@ -1,12 +1,12 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { changeSettings, listSettings } from '../cluster/control/settings.ts';
-import { NodeSettings } from '../cluster/settings/node-settings.ts';
-import { ServerSettings } from '../cluster/settings/server-settings.ts';
 import { configFromArguments } from '../config/config.ts';
+import { changeSettings, listSettings } from '../control-api/settings.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
+import { NodeSettings } from '../settings/node-settings.ts';
+import { ServerSettings } from '../settings/server-settings.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { StoreError } from '../store/store.ts';
 import { checkSettings } from './check-settings.ts';

@@ -1,6 +1,7 @@
 // The wiring of the cluster's settings.
-import { ServerSettings } from '../cluster/settings/server-settings.ts';
+
 import { kebab } from '../config/options.ts';
+import { ServerSettings } from '../settings/server-settings.ts';
 import { removeDisabledParts } from './disabled-parts.ts';
 import { encryptionOfNewCluster } from './network-encryption.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { apiError } from '../apimachinery/api-error.ts';
-import type { ClusterStore } from '../cluster/cluster-store.ts';
-import { keysBelow, replaceKey, StoreFollower } from '../cluster/settings/store-follower.ts';
+import type { ClusterStore } from '../external-etcd/cluster-store.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { pollUntil } from '../lib/retry.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
 import { type StoredPlugin, withOwnFile } from '../plugins/stored-plugin.ts';
+import { keysBelow, replaceKey, StoreFollower } from '../settings/store-follower.ts';
 import { type KeyValue, StoreError } from '../store/store.ts';
 
 /** Outside `/registry`, so that no right in the Kubernetes API reaches them. */

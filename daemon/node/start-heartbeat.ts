@@ -1,17 +1,17 @@
 // Connects the kubelet's restart heartbeat to the other servers, the pod network and the load balancer.
 import { join } from 'node:path';
 import { readKubeconfig } from '../client/kubeconfig.ts';
-import { connectAsKubelet } from '../cluster/checkpoint/bound-pods.ts';
-import { readMembership, withMembership } from '../cluster/join/membership-file.ts';
-import { NodeSettings } from '../cluster/settings/node-settings.ts';
 import type { Config } from '../config/config.ts';
 import { isDisabled } from '../config/parts.ts';
+import { readMembership, withMembership } from '../data-directory/membership-file.ts';
 import { RestartHeartbeat, type RestartHeartbeatOptions } from '../kubelet/node/restart-heartbeat.ts';
 import { systemClock } from '../lib/clock.ts';
 import { hostOf, httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { prolongAddresses } from '../loadbalancer/address-holder.ts';
 import { readNetworkRecord } from '../network/network-record.ts';
+import { connectAsKubelet } from '../offline/bound-pods.ts';
+import { NodeSettings } from '../settings/node-settings.ts';
 import { nodeIpsOf } from './agent.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 

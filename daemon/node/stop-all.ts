@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { wasRemoved } from '../cluster/left-cluster.ts';
-import { claimRunDir, stopDaemon } from '../cluster/run-dir.ts';
 import type { Config } from '../config/config.ts';
+import { wasRemoved } from '../data-directory/left-cluster.ts';
+import { claimRunDir, stopDaemon } from '../data-directory/run-dir.ts';
 import { unmountBelow, unshareMounts } from '../host/mount-table.ts';
 import { kubeletLinkOf, refuseSharedDirectory, unlinkKubeletDirectory } from '../kubelet/customary-link.ts';
 import { stopAllPods } from '../kubelet/pods/stop-all-pods.ts';
 import { stopVolumeUsers } from '../kubelet/pods/stop-volume-users.ts';
 import type { Logger } from '../lib/logger.ts';
-import { interruptedBackupsOf, loadStopCopies, unmountImages } from '../local-path/node/index.ts';
+import { interruptedBackupsOf, loadStopCopies, unmountImages } from '../volumes/entries/node/index.ts';
 import { removeDataPlane } from './clean.ts';
 import { withRuntime } from './resume-runtime.ts';
 import { findRunRecord, ownNetworkNamespace } from './run-record.ts';

@@ -7,15 +7,15 @@ import { openIdConnect } from '../api/authentication/openid-connect.ts';
 import { ReviewWebhook } from '../api/authentication/review-webhook.ts';
 import { parseAuthorizationConfig } from '../api/authorization/authorization-config.ts';
 import type { KubeconfigContext } from '../client/kubeconfig.ts';
-import type { Resolved } from '../cluster/settings/server-values.ts';
 import { parseBackupConfig } from '../config/backup-config.ts';
 import { type Config, kebab } from '../config/options.ts';
 import { ConfigError } from '../config/parse.ts';
 import { testReceivers } from '../health/notifications/receiver.ts';
 import { unlessAborted } from '../lib/bounded-wait.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { tryRepository } from '../local-path/leader/backups/index.ts';
+import type { Resolved } from '../settings/server-values.ts';
 import { ProxyAgent } from '../transport/http/proxy-agent.ts';
+import { tryRepository } from '../volumes/backups/leader/index.ts';
 import { accessOf } from './api-access.ts';
 import { authenticationConfigOf, parseFileOf } from './check-settings.ts';
 

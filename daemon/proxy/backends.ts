@@ -1,6 +1,6 @@
 import type { Logger } from '../lib/logger.ts';
 import type { Netlink } from '../netlink/netlink.ts';
-import { removeResetTables } from './failover/tcp-resets.ts';
+import { removeResetTables } from '../node-loss/traffic/tcp-resets.ts';
 import { IptablesBackend } from './iptables/iptables-backend.ts';
 import { IpvsBackend } from './ipvs/ipvs-backend.ts';
 import { nftablesRefusal } from './nftables/kernel-support.ts';

@@ -16,7 +16,6 @@ import { endpointslices, nodes, services } from '../apimachinery/types/resources
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
-import type { Reachability } from '../client/reachability.ts';
 import { createSharedInformers } from '../client/shared-informers.ts';
 import { warnOf } from '../lib/components/health-checks.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -28,11 +27,12 @@ import { conntrackSettings, replaceKernelDefaults } from '../netlink/kernel-defa
 import { type KernelWatch, watchKernel } from '../netlink/kernel-watch.ts';
 import { loadNetlink, type Netlink } from '../netlink/netlink.ts';
 import { applySysctls, differingSysctls, type Sysctls } from '../netlink/sysctls.ts';
+import type { Reachability } from '../node-loss/rules/reachability.ts';
+import { Failover } from '../node-loss/traffic/failover.ts';
 import { serveMetrics } from '../transport/http/metrics-server.ts';
 import { limitConnections } from '../transport/http/server-limits.ts';
 import { apiEndpointTranslator } from './api-endpoints.ts';
 import { cleanupBackends, type ProxyMode, selectBackend } from './backends.ts';
-import { Failover } from './failover/failover.ts';
 import { HealthCheckServers, healthzListener, ProxyHealth } from './health-server.ts';
 import { createProxyMetrics, type ProxyMetrics } from './metrics.ts';
 import type { NodePortOptions } from './node-port-addresses.ts';

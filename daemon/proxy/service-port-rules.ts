@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
 import type { Service, ServicePort } from '../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import { type IsReachable, reachableOrAll } from '../client/endpoint-reachability.ts';
 import { canonicalIp, isIpv6 } from '../lib/ip.ts';
 import type { IpFamily } from '../netlink/ip-families.ts';
 import type { Protocol } from '../netlink/protocols.ts';
+import { type IsReachable, reachableOrAll } from '../node-loss/rules/endpoint-reachability.ts';
 import type { HealthCheck, RuleEndpoint, ServicePortRule } from './service-rules.ts';
 
 /** The facts of this node that the rules depend on. */

@@ -1,6 +1,6 @@
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
-import type { IsReachable } from '../client/endpoint-reachability.ts';
+import type { IsReachable } from '../node-loss/rules/endpoint-reachability.ts';
 import { type Reserved, withoutReserved } from './reserved-addresses.ts';
 import {
   healthCheckOf,

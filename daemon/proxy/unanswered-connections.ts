@@ -3,7 +3,7 @@ import { SyncLoop } from '../lib/sync-loop.ts';
 import { ipFamilies } from '../netlink/ip-families.ts';
 import type { ConntrackTuple, Netlink } from '../netlink/netlink.ts';
 import { protocolNumbers } from '../netlink/protocols.ts';
-import { isTranslated, tcpStates } from './failover/stuck-connections.ts';
+import { isTranslated, tcpStates } from '../node-loss/traffic/stuck-connections.ts';
 import type { ServiceRules } from './service-rules.ts';
 import { allowedTargets, ownAddresses, staleAmong } from './stale-connections.ts';
 

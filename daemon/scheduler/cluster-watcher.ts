@@ -1,13 +1,13 @@
 import { isRolledBack } from '../apimachinery/balsa/component-report.ts';
-import { nodeLossOf } from '../apimachinery/balsa/node-loss.ts';
 import { isPodTerminal } from '../apimachinery/conditions.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import type { ResourceClaim } from '../apimachinery/types/resource-v1.ts';
 import type { Informer } from '../client/informer.ts';
-import { freeSpaceAnnotation } from '../local-path/rules/free-space.ts';
-import { drbdAnnotation } from '../local-path/rules/replication/report.ts';
+import { nodeLossOf } from '../node-loss/rules/node-loss.ts';
+import { freeSpaceAnnotation } from '../volumes/directories/rules/free-space.ts';
+import { drbdAnnotation } from '../volumes/replication/rules/report.ts';
 import type { ClusterEventKind } from './cluster-event.ts';
 import type { NominatedPods } from './nominated-pods.ts';
 import { podInfoOf } from './pod-info.ts';

@@ -1,7 +1,7 @@
-import { isAgreedDown } from '../apimachinery/balsa/node-loss.ts';
 import type { HostPort } from '../apimachinery/host-ports.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Node, Taint } from '../apimachinery/types/core-v1.ts';
+import { isAgreedDown } from '../node-loss/rules/node-loss.ts';
 import { type PodInfo, type Resources, resourcesOf } from './pod-info.ts';
 
 const noLabels: ReadonlyMap<string, string> = new Map();

@@ -1,4 +1,4 @@
-// The store's record of `balsactl migrate import`. See cluster/import-hold.ts.
+// The store's record of `balsactl migrate import`. See k3s/import-hold.ts.
 import type { Store } from './store.ts';
 
 export const importKey = Buffer.from('/balsa/import/record');

@@ -13,11 +13,56 @@ interface Violation {
 /** Each entry of a top folder, and what it may import, types included: its neighbours by name, anything else by its path. */
 type Layers = Readonly<Record<string, readonly string[] | 'anything'>>;
 
-const localPath = (part: string): string => `daemon/local-path/${part}`;
-const storageRules = localPath('rules');
+/**
+ * The layers that are not exactly one folder. Volumes and node loss have their folders by feature, and each part of a feature
+ * belongs to the layer in which it runs.
+ */
+const layerPatterns: Readonly<Record<string, string>> = {
+  'daemon/controllers': 'daemon/(controllers|node-loss/pods)',
+  'daemon/proxy': 'daemon/(proxy|node-loss/traffic)',
+  'daemon/volumes/rules': 'daemon/volumes/[^/]+/rules',
+  'daemon/volumes/leader': 'daemon/volumes/[^/]+/leader',
+  'daemon/volumes/node': 'daemon/volumes/[^/]+/node',
+  'daemon/volumes/control-api': 'daemon/volumes/[^/]+/control-api',
+  'daemon/pki': 'daemon/pki(?!/ca-rotation)',
+  'daemon/external-etcd': 'daemon/external-etcd(?!/move-to-etcd)',
+};
+
+const volumeRules = 'daemon/volumes/rules';
+const nodeLossRules = 'daemon/node-loss/rules';
+const restic = 'daemon/volumes/backups/restic';
 
 /** The folders that a component may import: it reaches the cluster through the API, as any client does. */
-const belowComponents = [storageRules, 'client', 'restic', 'config', 'netlink', 'transport', 'apimachinery', 'lib'];
+const belowComponents = [
+  ...[volumeRules, nodeLossRules, restic],
+  ...['client', 'config', 'netlink', 'transport', 'apimachinery', 'lib'],
+];
+
+/** The features that make a cluster of nodes. They use the store, and each may import those before it. */
+const clusterFeatures = [
+  'data-directory',
+  'pki',
+  'rpc',
+  'offline',
+  'secrets-encryption',
+  'leader-election',
+  'external-etcd',
+  'settings',
+  'snapshots',
+  'external-etcd/move-to-etcd.ts',
+  'membership',
+  'pki/ca-rotation',
+  'upgrade',
+  'k3s',
+  'manifests',
+  'api-address',
+  'node-loss/verdicts',
+  'health',
+  'control-api',
+];
+
+const inDaemon = (...names: string[]): string[] => names.map((name) => `daemon/${name}`);
+const inCluster = inDaemon(...clusterFeatures);
 
 const daemonLayers: Layers = {
   'main.ts': 'anything',
@@ -25,11 +70,11 @@ const daemonLayers: Layers = {
 
   plugins: belowComponents,
   scheduler: belowComponents,
-  controllers: [...belowComponents, localPath('leader/provisioner')],
-  kubelet: [...belowComponents, localPath('node'), 'host'],
+  controllers: [...belowComponents, 'daemon/volumes/directories/leader'],
+  kubelet: [...belowComponents, 'daemon/volumes/node', 'host'],
   proxy: belowComponents,
   network: belowComponents,
-  reachability: belowComponents,
+  'node-loss/reachability': belowComponents,
   dns: belowComponents,
   ingress: [...belowComponents, 'haproxy'],
   gateway: [...belowComponents, 'haproxy'],
@@ -40,21 +85,28 @@ const daemonLayers: Layers = {
   traefik: [...belowComponents, 'helm', 'ingress', 'gateway'],
   haproxy: belowComponents,
   loadbalancer: belowComponents,
-  cluster: [...belowComponents, 'store', localPath('control-api')],
-  health: [...belowComponents, 'cluster', 'store'],
 
-  // Each part of local-path storage runs inside a component, and imports none. The parts share only the rules.
-  'local-path/leader': belowComponents,
-  'local-path/node': [...belowComponents, 'host'],
-  'local-path/control-api': belowComponents,
-  'local-path/rules': ['client', 'apimachinery', 'lib'],
+  ...Object.fromEntries(
+    clusterFeatures.map((feature, index) => [
+      feature,
+      [...inCluster.slice(0, index), ...belowComponents, 'store', 'daemon/volumes/control-api'],
+    ]),
+  ),
 
-  api: [storageRules, 'store', 'client', 'transport', 'apimachinery', 'lib'],
+  // Each part of volumes runs inside a component, and imports none. The parts share only the rules.
+  'volumes/leader': belowComponents,
+  'volumes/node': [...belowComponents, 'host'],
+  'volumes/control-api': belowComponents,
+  'volumes/rules': [nodeLossRules, 'client', 'apimachinery', 'lib'],
+
+  'node-loss/rules': ['client', 'apimachinery', 'lib'],
+
+  api: [volumeRules, nodeLossRules, 'store', 'client', 'transport', 'apimachinery', 'lib'],
   store: ['raft', 'transport', 'lib'],
   raft: ['transport', 'lib'],
 
   host: ['config', 'lib'],
-  restic: ['config', 'transport', 'lib'],
+  'volumes/backups/restic': ['config', 'transport', 'lib'],
   client: ['apimachinery', 'lib'],
   config: ['apimachinery', 'lib'],
 
@@ -64,13 +116,13 @@ const daemonLayers: Layers = {
   lib: [],
 };
 
-const inDaemon = (...names: string[]): string[] => names.map((name) => `daemon/${name}`);
 /** The folders that any client of a cluster may use. */
 const clientSide = inDaemon(
   'health',
-  'local-path/rules',
+  'volumes/rules',
+  'node-loss/rules',
   'client',
-  'restic',
+  'volumes/backups/restic',
   'config',
   'transport',
   'apimachinery',
@@ -96,7 +148,7 @@ const ctlLayers: Layers = {
   commands: 'anything',
 
   console: [...belowFeatures, 'why', 'history', 'undo', 'nodes', 'volumes', 'daemon/api/table'],
-  nodes: [...belowFeatures, 'volumes', 'why', 'scheduling', localPath('control-api'), 'daemon/kubelet/images'],
+  nodes: [...belowFeatures, 'volumes', 'why', 'scheduling', 'daemon/volumes/control-api', 'daemon/kubelet/images'],
   // These three run the daemon's own rules, so that their verdict cannot differ from the daemon's.
   scheduling: [...belowFeatures, 'daemon/scheduler'],
   why: [
@@ -106,12 +158,21 @@ const ctlLayers: Layers = {
     'scheduling',
     ...inDaemon('scheduler', 'kubelet', 'network', 'haproxy', 'ingress', 'health'),
   ],
-  doctor: [...belowFeatures, localPath('node/for-doctor.ts'), ...inDaemon('cluster', 'kubelet', 'network', 'netlink')],
+  doctor: [
+    ...belowFeatures,
+    ...inCluster,
+    ...inDaemon('volumes/entries/node/for-doctor.ts', 'kubelet', 'network', 'netlink'),
+  ],
   dev: [...belowFeatures, 'sdk/test-cluster', 'daemon/kubelet', 'daemon/host'],
   // recovery restores a stopped server, and starts its service.
-  recovery: [...belowFeatures, 'volumes', ...inDaemon('cluster', 'local-path/node/for-recovery.ts', 'node/service.ts')],
+  recovery: [
+    ...belowFeatures,
+    'volumes',
+    ...inCluster,
+    ...inDaemon('volumes/entries/node/for-recovery.ts', 'node/service.ts'),
+  ],
   // support-bundle makes the report of a node whose balsad does not answer.
-  'support-bundle': [...belowFeatures, ...inDaemon('cluster', 'node/support', 'node/run-record.ts')],
+  'support-bundle': [...belowFeatures, ...inCluster, ...inDaemon('node/support', 'node/run-record.ts')],
   status: [...belowFeatures, 'why', 'volumes'],
   // A grant judges pods by the API's own rules of Pod Security.
   kubeconfig: [...belowFeatures, 'daemon/api/admission/pod-security'],
@@ -123,17 +184,18 @@ const ctlLayers: Layers = {
     'daemon/store/snapshot/bolt-reader.ts',
     'volumes',
     ...inDaemon('api/authorization', 'api/patch/field-set.ts'),
-    ...inDaemon('cluster', 'kubelet', 'host', 'local-path', 'dns', 'haproxy', 'ingress'),
+    ...inCluster,
+    ...inDaemon('kubelet', 'host', 'volumes', 'dns', 'haproxy', 'ingress'),
   ],
   upgrade: belowFeatures,
-  volumes: [...belowFeatures, 'daemon/cluster', localPath('control-api')],
+  volumes: [...belowFeatures, ...inCluster, 'daemon/volumes/control-api'],
   trace: [...belowFeatures, 'history'],
-  undo: [...belowFeatures, 'history', 'volumes', 'daemon/cluster'],
-  history: [...belowFeatures, 'daemon/cluster'],
+  undo: [...belowFeatures, 'history', 'volumes', ...inCluster],
+  history: [...belowFeatures, ...inCluster],
 
   losses: ['objects', 'client', 'command-line', ...clientSide],
   objects: ['client', 'output', 'command-line', ...clientSide],
-  cluster: ['client', 'output', 'command-line', 'daemon/cluster', ...clientSide],
+  cluster: ['client', 'output', 'command-line', ...inCluster, ...clientSide],
   client: ['installation', 'command-line', ...clientSide],
   installation: ['command-line', ...clientSide],
   output: ['command-line', ...clientSide],
@@ -150,7 +212,8 @@ const sdkLayers: Layers = {
   'test-cluster': [
     ...belowSdk,
     ...clientSide,
-    ...inDaemon('node', 'api', 'store', 'cluster', 'controllers', 'kubelet', 'host'),
+    ...inCluster,
+    ...inDaemon('node', 'api', 'store', 'controllers', 'kubelet', 'host'),
   ],
 };
 
@@ -170,10 +233,16 @@ const otherFolders = ['ctl', 'sdk', 'console', 'examples', 'bin', 'scripts', 'si
 /** Tests, fakes and models: they may import any layer, and only they may import each other. */
 const testCode = '^test/|/testing/|\\.test\\.ts$';
 
-const anyOf = (paths: readonly string[]): string => `^(${paths.join('|').replaceAll('.', '\\.')})(/|$)`;
+const anyOf = (paths: readonly string[]): string =>
+  `^(${paths.map((path) => layerPatterns[path] ?? path.replaceAll('.', '\\.')).join('|')})(/|$)`;
+
+/** Returns the layer that holds a file, a folder or a layer. */
+const layerOf = (path: string): string | undefined =>
+  layers.has(path) ? path : layerTests.find(([, test]) => test.test(path))?.[0];
+const layerTests = [...layers.keys()].map((layer) => [layer, new RegExp(anyOf([layer]))] as const);
 
 /** The check `cycles` leaves out imports of types. In these folders they count too: add a folder once it has no such cycle. */
-const withoutTypeCycles = inDaemon('config', 'api/registry', 'api/watchcache', 'local-path/node');
+const withoutTypeCycles = inDaemon('config', 'api/registry', 'api/watchcache', 'volumes/node');
 
 const rules: readonly object[] = [
   ...[...layers].flatMap(([layer, allowed]) =>
@@ -202,9 +271,9 @@ const rules: readonly object[] = [
   },
   // An entry file loads all that it exports, so callers that need less have their own. Each file of rules/ is an entry.
   {
-    name: 'import local-path storage through an entry file, index.ts or for-<caller>.ts',
-    from: { pathNot: '^daemon/local-path/' },
-    to: { path: '^daemon/local-path/', pathNot: `^${storageRules}/|/(index|for-[a-z]+)\\.ts$` },
+    name: 'import volumes through an entry file, index.ts or for-<caller>.ts',
+    from: { pathNot: '^daemon/volumes/' },
+    to: { path: '^daemon/volumes/', pathNot: `${anyOf([volumeRules, restic])}|/(index|for-[a-z]+)\\.ts$` },
   },
   // No other rule would see such an import.
   { name: 'the import names no file', from: {}, to: { couldNotResolve: true, path: '^\\.' } },
@@ -254,33 +323,30 @@ export function cyclesIn(table: ReadonlyMap<string, readonly string[]>): string[
   return cycles;
 }
 
-/** Returns the table with each path replaced by its group. "Anything" stands for the restricted layers of the same top folder. */
-function layersGroupedBy(groupOf: (path: string) => string): Map<string, string[]> {
-  const restricted = [...layers.keys()].filter((layer) => layers.get(layer) !== 'anything');
-  const groups = new Map<string, string[]>();
-  for (const [layer, allowed] of layers) {
-    const paths = allowed === 'anything' ? restricted.filter((other) => other.startsWith(dirname(layer))) : allowed;
-    groups.set(groupOf(layer), [...(groups.get(groupOf(layer)) ?? []), ...paths.map(groupOf)]);
-  }
-  return groups;
-}
-
 /** The files at the top of sdk/ are one module. */
-const moduleOf = (path: string): string => (/^sdk\/[^/]+\.ts$/.test(path) ? 'sdk' : path.split('/', 2).join('/'));
-const partOf = (path: string): string => /^daemon\/local-path\/[^/]+/.exec(path)?.[0] ?? moduleOf(path);
+const moduleOf = (path: string): string => (/^sdk\/[^/]+\.ts$/.test(path) ? 'sdk' : (layerOf(path) ?? path));
 
-/** Neither local-path as a whole nor one of its parts may be in a cycle. */
 function tableProblems(): string[] {
-  const cycles = new Set([moduleOf, partOf].flatMap((groupOf) => cyclesIn(layersGroupedBy(groupOf))));
-  return [...cycles].map((cycle) => `scripts/lint/layers.ts allows the cycle ${cycle}: move the shared code down`);
+  const restricted = [...layers.keys()].filter((layer) => layers.get(layer) !== 'anything');
+  const modules = new Map<string, string[]>();
+  for (const [layer, allowed] of layers) {
+    // "Anything" stands for the restricted layers of the same top folder.
+    const paths = allowed === 'anything' ? restricted.filter((other) => other.startsWith(dirname(layer))) : allowed;
+    modules.getOrInsert(moduleOf(layer), []).push(...paths.map(moduleOf));
+  }
+  return cyclesIn(modules).map(
+    (cycle) => `scripts/lint/layers.ts allows the cycle ${cycle}: move the shared code down`,
+  );
 }
 
 /** Returns the imports that break the layers, the folders that the table lacks, and its cycles. `files` are relative to `root`. */
 export function layerProblems(root: string, files: readonly string[]): string[] {
   const code = files.filter((file) => /\/.*\.[cm]?[jt]sx?$/.test(file) && !file.startsWith('docs/'));
-  const folders = new Set(code.map((file) => /^((daemon\/local-path|daemon|ctl|sdk)\/)?[^/]+/.exec(file)![0]));
-  const unknown = [...folders].filter(
-    (folder) => !otherFolders.includes(folder) && !layers.has(folder.replace('.test.ts', '.ts')),
+  const unknown = new Set(
+    code
+      .filter((file) => layerOf(file.replace('.test.ts', '.ts')) === undefined)
+      .map((file) => (/^(daemon|ctl|sdk)\/[^/]+$/.test(file) ? file : dirname(file)))
+      .filter((path) => !otherFolders.includes(path.split('/', 1)[0]!) || /^(ctl|sdk)\//.test(path)),
   );
 
   const product = code.filter(
@@ -288,7 +354,7 @@ export function layerProblems(root: string, files: readonly string[]): string[] 
   );
   return [
     ...tableProblems(),
-    ...unknown.map((folder) => `${folder} is in no layer: add it to scripts/lint/layers.ts`),
+    ...[...unknown].map((folder) => `${folder} is in no layer: add it to scripts/lint/layers.ts`),
     ...cruise(
       root,
       product.filter((file) => !file.endsWith('.tsx')),

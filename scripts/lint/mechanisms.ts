@@ -11,9 +11,9 @@ interface Mechanism {
   readonly files?: RegExp;
 }
 
-const kubeletSource = /^daemon\/(kubelet|host|local-path\/node)\//;
+const kubeletSource = /^daemon\/(kubelet|host|volumes\/[^/]+\/node)\//;
 const inKubelet = (...names: string[]): string[] => names.map((name) => `daemon/kubelet/${name}`);
-const inLocalPath = (...names: string[]): string[] => names.map((name) => `daemon/local-path/node/${name}`);
+const inDirectories = (...names: string[]): string[] => names.map((name) => `daemon/volumes/directories/node/${name}`);
 
 const mechanisms: readonly Mechanism[] = [
   {
@@ -41,16 +41,16 @@ const mechanisms: readonly Mechanism[] = [
     allowed: [
       'daemon/lib/replace-file.ts',
       // A snapshot is streamed, and verified before it gets its name.
-      'daemon/cluster/backup/snapshot-directory.ts',
+      'daemon/snapshots/snapshot-directory.ts',
       // This measures how long a sync takes.
       'ctl/doctor/host-facts.ts',
       // These rotate logs.
       'daemon/api/audit/audit-file.ts',
       'daemon/haproxy/haproxy.ts',
-      'daemon/kubelet/log-rotation.ts',
+      'daemon/kubelet/logs/log-rotation.ts',
       // These renames are repeated at the next start if a power cut undoes them.
-      ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload-files.ts', 'shipped-crun.ts'),
-      'daemon/local-path/node/disk/directories.ts',
+      ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload-files.ts', 'runtime/containerd/shipped-crun.ts'),
+      'daemon/volumes/directories/node/directories.ts',
     ],
   },
   {
@@ -64,7 +64,7 @@ const mechanisms: readonly Mechanism[] = [
         (name) => `daemon/kubelet/volumes/${name}.ts`,
       ),
     ],
-    files: /^daemon\/(local-path\/node\/disk\/|kubelet\/(volumes\/|csi\/|container\/(sub-path|mounts|env-file)))/,
+    files: /^daemon\/(volumes\/directories\/node\/|kubelet\/(volumes\/|csi\/|container\/(sub-path|mounts|env-file)))/,
   },
   {
     bypass: /^fs:(\*|(readFile|readdir|open|createReadStream|rm|cp)(Sync)?)$/,
@@ -75,11 +75,11 @@ const mechanisms: readonly Mechanism[] = [
       ...inKubelet('diagnosis/executable-format.ts', 'diagnosis/probes.ts', 'pods/host-support.ts'),
       ...inKubelet('diagnosis/limits/cgroup-readings.ts', 'diagnosis/limits/open-files.ts'),
       ...inKubelet('pods/endpoint-removal.ts', 'pods/start-container.ts'),
-      ...inLocalPath('disk/project-quota.ts', 'disk/xfs-image.ts'),
+      ...inDirectories('project-quota.ts', 'xfs-image.ts'),
       // These keep records, links and mount points in directories that no container has.
       ...inKubelet('container/sub-path.ts', 'container/user-namespace.ts', 'pods/bandwidth.ts', 'pods/old-runs.ts'),
       ...inKubelet('volumes/copied-mounts.ts', 'volumes/device-link.ts', 'volumes/runtime-image-volume.ts'),
-      ...inLocalPath('disk/directories.ts', 'disk/disks.ts', 'disk/fence.ts'),
+      ...inDirectories('directories.ts', 'disks.ts', 'fence.ts'),
       // These write volumes that containers get read-only.
       ...inKubelet(
         'volumes/atomic-writer.ts',
@@ -88,7 +88,7 @@ const mechanisms: readonly Mechanism[] = [
         'volumes/ownership.ts',
       ),
     ],
-    files: /^daemon\/(local-path\/node\/disk|kubelet\/(container|diagnosis|pods|probes|volumes))\//,
+    files: /^daemon\/(volumes\/directories\/node|kubelet\/(container|diagnosis|pods|probes|volumes))\//,
   },
   {
     bypass: /\.(readFile|readdir)\(/,
@@ -101,7 +101,7 @@ const mechanisms: readonly Mechanism[] = [
       ...inKubelet('volumes/atomic-writer.ts', 'volumes/payload.ts'),
       // These list and read what lies beside volumes, or a copy that no pod has yet.
       'daemon/host/files.ts',
-      'daemon/local-path/node/',
+      'daemon/volumes/',
     ],
     files: kubeletSource,
   },
@@ -110,9 +110,9 @@ const mechanisms: readonly Mechanism[] = [
     use: "argv of daemon/lib/argv.ts as the second argument: a user's text must not become an option",
     allowed: [
       // The administrator or the code gives all of these arguments.
-      ...inKubelet('images/credential-provider.ts', 'node/host-probes.ts', 'shipped-crun.ts'),
+      ...inKubelet('images/credential-provider.ts', 'node/host-probes.ts', 'runtime/containerd/shipped-crun.ts'),
       // This wraps command lines in one another. Their operands are absolute paths.
-      'daemon/local-path/node/reading/private-mount.ts',
+      'daemon/volumes/backups/node/reading/private-mount.ts',
     ],
     files: kubeletSource,
   },

@@ -25,11 +25,11 @@ export const paths = {
     ...below('daemon/api', 'fuzz. client-node. kubectl. unreadable-objects. costly-requests. history/history.'),
     ...below('daemon/api', 'customresources/with-controllers. sessions/'),
     ...below('daemon/api/registry', 'contention. storage-reserve. storage-limit. store-quota.'),
-    ...below('daemon/cluster/join', 'replace-identity. replaced-store.'),
-    ...below('daemon/cluster/pki', 'ca-renewal. damaged-keys. rotation.'),
+    ...below('daemon/membership/join', 'replace-identity. replaced-store.'),
+    ...below('daemon/pki', 'ca-renewal. damaged-keys. rotation.'),
     ...below('daemon/controllers', 'brakes/brakes. convergence.'),
     ...below('daemon', 'apimachinery/cel/program. haproxy/hostile-text. kubelet/kubelet. lib/cache-growth.'),
-    ...below('daemon', 'local-path/node/jobs/staging. node/components. node/load-server. plugins/plugin-host.'),
+    ...below('daemon', 'volumes/operations/node/staging. node/components. node/load-server. plugins/plugin-host.'),
     'daemon/node/one-writer.',
     ...below('daemon', 'node/planned-ends. scheduler/requeue. store/embedded/embedded. store/embedded/native.'),
   ],
@@ -88,7 +88,7 @@ export const subjects: Readonly<Record<string, readonly string[]>> = {
   network: ['proxy', 'dns', 'netlink', 'loadbalancer', 'wireguard', 'network-upgrade'],
   scheduler: ['scenarios', 'control-plane'],
   sdk: ['plugins'],
-  storage: ['local-path', 'restic', 'volumes', 'recovery', 'backup', 'project-quotas', 'failing-disks'],
+  storage: ['volumes', 'recovery', 'snapshots', 'project-quotas', 'failing-disks'],
   store: ['raft', 'simulation'],
 };
 

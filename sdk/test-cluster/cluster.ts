@@ -1,7 +1,7 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { ApiClient } from '../../daemon/client/api-client.ts';
 import { createHttpsClient } from '../../daemon/client/https-client.ts';
-import { createRestCallers } from '../../daemon/cluster/control/rest-caller.ts';
+import { createRestCallers } from '../../daemon/rpc/rest-caller.ts';
 import { checkFields, type FieldRule, text } from './fields.ts';
 import type { ClusterProcess } from './launch.ts';
 import type { ClusterAccess } from './messages.ts';

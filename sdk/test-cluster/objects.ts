@@ -2,13 +2,8 @@ import { isApiError } from '../../daemon/apimachinery/api-error.ts';
 import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { readManifests } from '../../daemon/apimachinery/manifests.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import {
-  collectionPath,
-  lookupKind,
-  lookupResource,
-  type ServedResource,
-} from '../../daemon/cluster/control/resource-lookup.ts';
-import type { RestCaller } from '../../daemon/cluster/control/rest-caller.ts';
+import { collectionPath, lookupKind, lookupResource, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
+import type { RestCaller } from '../../daemon/rpc/rest-caller.ts';
 import { checkNodeSimulation, checkPodSimulation, simulateAnnotation } from './simulations.ts';
 import { waitUntil } from './wait.ts';
 

@@ -239,14 +239,14 @@ const clients = [
 
 const subprojects = [
   guarded(
-    unit('local-path/leader/operations/operation-controller'),
+    unit('volumes/operations/leader/operation-controller'),
     'a clone does not follow its original to another namespace',
     {
       'CVE-2019-11255': "CSI sidecars clone, snapshot or resize another's volume",
     },
   ),
   guarded(
-    unit('local-path/node/disk/reclaim'),
+    unit('volumes/directories/node/reclaim'),
     'a directory goes on a valid order for that very volume, and on nothing else',
     {
       'CVE-2026-3864': "A volume's path makes the NFS driver delete another directory",
@@ -284,7 +284,7 @@ const k3s = [
   guarded(kubelet, "no path of the kubelet's port is open without credentials", {
     'CVE-2025-46599': "The kubelet's read-only port shows pods' credentials to anybody",
   }),
-  guarded(unit('cluster/backup/label'), "a snapshot's keys cannot be written outside the PKI directory", {
+  guarded(unit('snapshots/label'), "a snapshot's keys cannot be written outside the PKI directory", {
     'CVE-2026-54250': 'A restore writes to the paths that the snapshot names',
   }),
   inapplicable(

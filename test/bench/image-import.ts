@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerdStateDir } from '../../daemon/kubelet/containerd.ts';
 import { ctrImages } from '../../daemon/kubelet/images/import-archive.ts';
+import { containerdStateDir } from '../../daemon/kubelet/runtime/containerd/containerd.ts';
 import { dockerArchive, tarOf } from '../../daemon/kubelet/testing/image-archives.ts';
 import { createTestNode } from '../harness/test-node.ts';
 import { withCleanUp } from './common/clean-up.ts';

@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freezeOfPods } from '../../daemon/local-path/node/reading/freezer.ts';
+import { freezeOfPods } from '../../daemon/volumes/backups/node/reading/freezer.ts';
 import { postgresUser } from '../harness/postgres/manifests.ts';
 import { createTestNode, eventually, type TestNode } from '../harness/test-node.ts';
 import { claim, inVolume, volumeOf } from '../harness/volumes.ts';

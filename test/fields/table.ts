@@ -41,7 +41,7 @@ const pods = (name: string): string => `test/rigs/differential/node/pods/${name}
 const podStatuses = 'test/rigs/differential/recorded/node-containerd-1.6-cgroup1.jsonl';
 
 const fieldEffects = unit('api/resources/field-effects');
-const runtimeFeatures = unit('kubelet/runtime-features');
+const runtimeFeatures = unit('kubelet/runtime/runtime-features');
 const volumeManager = unit('kubelet/volumes/volume-manager');
 const binder = controller('volume/persistent-volume-binder');
 const inTreeVolumes = `awsElasticBlockStore azureDisk azureFile cephfs cinder fc flexVolume flocker gcePersistentDisk glusterfs iscsi
@@ -357,7 +357,7 @@ const storageRows: readonly Row[] = [
     CSIDriverSpec: 'preventPodSchedulingIfMissing storageCapacity',
     CSIStorageCapacity: 'capacity maximumVolumeSize nodeTopology storageClassName',
   }),
-  honoured(unit('local-path/node/disk/reclaim'), { PersistentVolumeStatus: 'message' }),
+  honoured(unit('volumes/directories/node/reclaim'), { PersistentVolumeStatus: 'message' }),
   honoured(fieldEffects, { StorageClass: 'allowVolumeExpansion' }),
   honoured(integration('kubelet/kubelet-features'), {
     PersistentVolumeSpec: 'local mountOptions',
@@ -581,7 +581,7 @@ const optionRows: readonly Row[] = [
   options(integration('ingress/ingress'), 'acmeEmail acmeServer acmeCaFile'),
   options(integration('network/network-host'), 'proxyMode'),
   options(integration('kubelet/host-containerd'), 'containerRuntimeEndpoint'),
-  options(unit('kubelet/docker/docker'), 'docker'),
+  options(unit('kubelet/runtime/docker/docker'), 'docker'),
   options(integration('daemon/options'), 'defaultNotReadyTolerationSeconds defaultUnreachableTolerationSeconds'),
   options(integration('daemon/options'), 'nodeStatusUpdateFrequency'),
   options(controller('replacement/failover-controller'), 'fastFailover'),
@@ -601,8 +601,8 @@ const optionRows: readonly Row[] = [
   options(unit('api/registry/storage-limit'), 'maxStoredBytes'),
   options(unit('api/history/history'), 'historyRetention historyMaxBytes'),
   options(unit('api/http/request-timeout'), 'requestTimeout'),
-  options(unit('cluster/external-etcd/client-options'), 'etcdCafile etcdCertfile etcdKeyfile'),
-  options(unit('kubelet/other-runtimes'), 'cgroupDriver'),
+  options(unit('external-etcd/client-options'), 'etcdCafile etcdCertfile etcdKeyfile'),
+  options(unit('kubelet/runtime/other-runtimes'), 'cgroupDriver'),
   options(unit('kubelet/node/graceful-shutdown'), 'shutdownGracePeriod shutdownGracePeriodCriticalPods'),
   options(unit('kubelet/node/eviction'), 'evictionMinimumReclaim'),
   options(unit('kubelet/images/images'), 'imageGcHighThreshold imageGcLowThreshold minimumImageTtlDuration'),
@@ -615,8 +615,8 @@ const optionRows: readonly Row[] = [
     'etcdS3Endpoint etcdS3Bucket etcdS3Folder etcdS3CredentialsFile etcdS3EndpointCa etcdS3Retention',
   ),
   options(unit('config/backup-config'), 'backupConfig'),
-  options(unit('cluster/backup/snapshot-schedule'), 'snapshotPasswordFile'),
-  options(unit('cluster/backup/s3/s3'), 'etcdS3Region etcdS3BucketLookupType etcdS3Timeout'),
+  options(unit('snapshots/snapshot-schedule'), 'snapshotPasswordFile'),
+  options(unit('snapshots/s3/s3'), 'etcdS3Region etcdS3BucketLookupType etcdS3Timeout'),
   options('test/integration/network/matrix/networks.ts', 'podRouting'),
   options(integration('network/network-host'), 'trustedCidrs'),
   options('test/integration/network/matrix/cloud-provider.ts', 'cloudProvider providerId'),

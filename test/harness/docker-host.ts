@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { lacksCapSysResource } from '../../daemon/kubelet/containerd-config.ts';
+import { lacksCapSysResource } from '../../daemon/kubelet/runtime/containerd/config.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { type CommandResult, runCommand } from './commands.ts';
 import { addDockerToPath } from './docker-programs.ts';

@@ -3,11 +3,11 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { lacksCapSysResource, usesSystemdCgroups } from '../../daemon/kubelet/containerd-config.ts';
-import { renderCrioDropIn } from '../../daemon/kubelet/crio-config.ts';
 import { type LocalImage, loadLocalImages, pauseImage } from '../../daemon/kubelet/images/local-images.ts';
-import type { ContainerRuntime } from '../../daemon/kubelet/runtime.ts';
-import { traitsOf } from '../../daemon/kubelet/runtime-traits.ts';
+import { lacksCapSysResource, usesSystemdCgroups } from '../../daemon/kubelet/runtime/containerd/config.ts';
+import { renderCrioDropIn } from '../../daemon/kubelet/runtime/crio/crio-config.ts';
+import type { ContainerRuntime } from '../../daemon/kubelet/runtime/runtime.ts';
+import { traitsOf } from '../../daemon/kubelet/runtime/runtime-traits.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
 import { eventuallySucceeds } from '../../daemon/lib/testing/eventually.ts';
 import { type ServerProcess, startServer } from '../bench/common/processes.ts';
@@ -166,7 +166,7 @@ export class OtherRuntime {
 
   /** Imports the client late: every test with a node loads this file, and few need gRPC. */
   async #connect(): Promise<ContainerRuntime> {
-    const { connectRuntime } = await import('../../daemon/kubelet/cri.ts');
+    const { connectRuntime } = await import('../../daemon/kubelet/runtime/cri.ts');
     return connectRuntime(this.endpoint);
   }
 

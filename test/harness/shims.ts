@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerdStateDir } from '../../daemon/kubelet/containerd.ts';
+import { containerdStateDir } from '../../daemon/kubelet/runtime/containerd/containerd.ts';
 import type { TestNode } from './test-node.ts';
 
 export interface ContainerProcesses {

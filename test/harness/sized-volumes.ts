@@ -7,9 +7,9 @@ import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
-import { LocalPathGuard } from '../../daemon/local-path/node/disk/guard.ts';
-import { enforceSizeAnnotation, growRequestAnnotation } from '../../daemon/local-path/rules/size.ts';
-import { localPathObject, makeRequestAnnotation } from '../../daemon/local-path/rules/volume.ts';
+import { LocalPathGuard } from '../../daemon/volumes/directories/node/guard.ts';
+import { enforceSizeAnnotation, growRequestAnnotation } from '../../daemon/volumes/directories/rules/size.ts';
+import { localPathObject, makeRequestAnnotation } from '../../daemon/volumes/directories/rules/volume.ts';
 
 export const MiB = 2 ** 20;
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hasCgroup2 } from '../../daemon/kubelet/containerd-config.ts';
+import { hasCgroup2 } from '../../daemon/kubelet/runtime/containerd/config.ts';
 import { unlessGone } from './files.ts';
 import { destroyCgroups, inCgroups, makeCgroups } from './own-cgroups.ts';
 

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { writePair } from '../../daemon/cluster/pki/pki.ts';
+import { writePair } from '../../daemon/pki/pki.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { type EtcdMember, killMember, memberFlags, spawnMember } from './etcd-member.ts';
 import { fetched } from './fetched-programs.ts';

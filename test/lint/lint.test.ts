@@ -59,16 +59,16 @@ t.test('imports point down only', async (t) => {
   ]);
 });
 
-t.test('local-path storage is imported through its entry files and its rules', async (t) => {
+t.test('volumes are imported through their entry files and their rules', async (t) => {
   const found = problems('layers', {
-    'daemon/local-path/rules/a.ts': '',
-    'daemon/local-path/node/disk/a.ts': '',
-    'daemon/local-path/node/index.ts': "export * from './disk/a.ts';",
-    'daemon/local-path/node/for-doctor.ts': "export * from './disk/a.ts';",
-    'ctl/doctor/good.ts': "import '../../daemon/local-path/node/for-doctor.ts';",
-    'daemon/kubelet/good.ts': "import '../local-path/node/index.ts'; import '../local-path/rules/a.ts';",
-    'daemon/kubelet/type.ts': "import type { A } from '../local-path/node/disk/a.ts';",
-    'daemon/node/lazy.ts': "await import('../local-path/node/disk/a.ts');",
+    'daemon/volumes/trash/rules/a.ts': '',
+    'daemon/volumes/trash/node/a.ts': '',
+    'daemon/volumes/entries/node/index.ts': "export * from '../../trash/node/a.ts';",
+    'daemon/volumes/entries/node/for-doctor.ts': "export * from '../../trash/node/a.ts';",
+    'ctl/doctor/good.ts': "import '../../daemon/volumes/entries/node/for-doctor.ts';",
+    'daemon/kubelet/good.ts': "import '../volumes/entries/node/index.ts'; import '../volumes/trash/rules/a.ts';",
+    'daemon/kubelet/type.ts': "import type { A } from '../volumes/trash/node/a.ts';",
+    'daemon/node/lazy.ts': "await import('../volumes/trash/node/a.ts');",
   });
   t.strictSame(
     found

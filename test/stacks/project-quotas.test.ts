@@ -8,8 +8,8 @@ import {
   makeDirectory,
   removeDirectory,
   renameDirectory,
-} from '../../daemon/local-path/node/disk/backing.ts';
-import { sizeOf } from '../../daemon/local-path/rules/size.ts';
+} from '../../daemon/volumes/directories/node/backing.ts';
+import { sizeOf } from '../../daemon/volumes/directories/rules/size.ts';
 import { unmountBelow } from '../harness/namespace.ts';
 import { MiB, sh, sizedVolumes } from '../harness/sized-volumes.ts';
 

@@ -6,13 +6,18 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
-import { backUpDirectory } from '../../daemon/restic/back-up.ts';
-import { listBackups } from '../../daemon/restic/backups.ts';
-import { bytesToRestore, restoreDirectory } from '../../daemon/restic/restore.ts';
-import { runRestic } from '../../daemon/restic/run-restic.ts';
-import { startTestGateway } from '../../daemon/restic/testing/test-gateway.ts';
-import { copyBackup, folderOf, nodeKeyFor, openVolumeRepository } from '../../daemon/restic/volume-repositories.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
+import { backUpDirectory } from '../../daemon/volumes/backups/restic/back-up.ts';
+import { listBackups } from '../../daemon/volumes/backups/restic/backups.ts';
+import { bytesToRestore, restoreDirectory } from '../../daemon/volumes/backups/restic/restore.ts';
+import { runRestic } from '../../daemon/volumes/backups/restic/run-restic.ts';
+import { startTestGateway } from '../../daemon/volumes/backups/restic/testing/test-gateway.ts';
+import {
+  copyBackup,
+  folderOf,
+  nodeKeyFor,
+  openVolumeRepository,
+} from '../../daemon/volumes/backups/restic/volume-repositories.ts';
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { fetched } from '../harness/fetched-programs.ts';
 import { manifestOf, writeOddFiles } from '../harness/odd-files.ts';

@@ -1,7 +1,7 @@
 // A cluster in memory with the nodes `a` and `b`. The pod `app` runs on `b`.
 import { node, type PodFields, pod, workload } from '../../../daemon/apimachinery/testing/objects.ts';
 import type { Node, Taint } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { localPathObject } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathObject } from '../../../daemon/volumes/directories/rules/volume.ts';
 
 export const unreachable = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' };
 export const withClaim = { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] };

@@ -32,7 +32,7 @@ import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-
 import { daemonsets, nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { localPathProvisioner } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathProvisioner } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
 import { helmInputTenants, latestRecordOf, type TenantOfInput, valuesSecretsOf } from '../helm-inputs.ts';
 import { nodeAddressesOf } from '../traefik-need.ts';

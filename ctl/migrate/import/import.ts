@@ -1,5 +1,5 @@
 // `balsactl migrate import` stores the objects of an export while the controllers are paused (see
-// daemon/cluster/import-hold.ts). fates.ts says which objects move, and adapt.ts and plan.ts how
+// daemon/k3s/import-hold.ts). fates.ts says which objects move, and adapt.ts and plan.ts how
 // they change. balsactl keeps no state: a repeated import plans again, and an object that is stored
 // already causes no write.
 import { createHash } from 'node:crypto';

@@ -1,7 +1,7 @@
 // The new cluster, as an import reads and writes it through the control API.
 import { status } from '@grpc/grpc-js';
 import type { KubernetesObject, ObjectList } from '../../../daemon/apimachinery/resource.ts';
-import { collectionPath } from '../../../daemon/cluster/control/resource-lookup.ts';
+import { collectionPath } from '../../../daemon/rpc/resource-lookup.ts';
 import { type ControlClient, PatchRequest_Type } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { retrying } from '../../client/outage.ts';
 import { rawText } from '../../client/raw.ts';

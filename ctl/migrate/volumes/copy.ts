@@ -3,15 +3,15 @@
 import { dirname } from 'node:path';
 import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
-import { copyBulk, copyLive, copyRest } from '../../../daemon/local-path/leader/for-migrate.ts';
-import { requireRsync } from '../../../daemon/local-path/node/for-migrate.ts';
-import { freeBytesOf, freeSpaceTolerance } from '../../../daemon/local-path/rules/free-space.ts';
+import { freeBytesOf, freeSpaceTolerance } from '../../../daemon/volumes/directories/rules/free-space.ts';
+import { copyBulk, copyLive, copyRest } from '../../../daemon/volumes/entries/leader/for-migrate.ts';
+import { requireRsync } from '../../../daemon/volumes/entries/node/for-migrate.ts';
 import {
   awaitedDirectoryOf,
   operationOf,
   type Progress,
   type VolumeOperation,
-} from '../../../daemon/local-path/rules/operation.ts';
+} from '../../../daemon/volumes/operations/rules/operation.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { type ConnectionFlags, connect } from '../../client/connection.ts';

@@ -2,13 +2,13 @@
 import { createHash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { withOperation } from '../../../daemon/local-path/rules/operation-writes.ts';
 import {
   firstGeneration,
   localPathFinalizer,
   localPathObject,
   makeRequestAnnotation,
-} from '../../../daemon/local-path/rules/volume.ts';
+} from '../../../daemon/volumes/directories/rules/volume.ts';
+import { withOperation } from '../../../daemon/volumes/operations/rules/operation-writes.ts';
 import { type CopiedVolume, isProvisioned } from './old-volumes.ts';
 
 /** compat(0.2.0): Release 0.2.0 does not wait for an import, and would create an empty directory for a pod. Below /sys it cannot. */

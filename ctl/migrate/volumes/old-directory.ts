@@ -12,9 +12,9 @@ import {
   timestampsAt,
   type Wrap,
   wrapperFor,
-} from '../../../daemon/local-path/node/for-migrate.ts';
-import type { CopySource } from '../../../daemon/local-path/rules/copy-pass.ts';
-import type { OldDirectory } from '../../../daemon/local-path/rules/operation.ts';
+} from '../../../daemon/volumes/entries/node/for-migrate.ts';
+import type { CopySource } from '../../../daemon/volumes/operations/rules/copy-pass.ts';
+import type { OldDirectory } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { isThisMachine } from './this-machine.ts';
 
 const walkTimeoutMs = 3_600_000;

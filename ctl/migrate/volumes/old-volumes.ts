@@ -4,9 +4,9 @@ import type { Node, PersistentVolume } from '../../../daemon/apimachinery/types/
 import { nodes, persistentvolumes, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { provisionedBy } from '../../../daemon/apimachinery/volume-match.ts';
 import { isBelow } from '../../../daemon/host/mount-table.ts';
-import { nodeMatchesVolume } from '../../../daemon/local-path/rules/node-match.ts';
-import type { OldDirectory } from '../../../daemon/local-path/rules/operation.ts';
-import { directoryOf, localPathProvisioner } from '../../../daemon/local-path/rules/volume.ts';
+import { nodeMatchesVolume } from '../../../daemon/volumes/directories/rules/node-match.ts';
+import { directoryOf, localPathProvisioner } from '../../../daemon/volumes/directories/rules/volume.ts';
+import type { OldDirectory } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { type ClusterExport, objectsOf } from '../export-file.ts';
 import { hostnameLabel } from './node-names.ts';
 

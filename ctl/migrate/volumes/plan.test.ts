@@ -1,7 +1,7 @@
 import t from 'tap';
-import { blockingOperationOf } from '../../../daemon/local-path/rules/operation.ts';
-import { withoutRememberedOperation } from '../../../daemon/local-path/rules/remembered-operations.ts';
-import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
+import { blockingOperationOf } from '../../../daemon/volumes/operations/rules/operation.ts';
+import { withoutRememberedOperation } from '../../../daemon/volumes/operations/rules/remembered-operations.ts';
 import { exportOf, object } from '../testing/old-cluster.ts';
 import { planVolumes } from './plan.ts';
 

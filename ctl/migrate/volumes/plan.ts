@@ -5,14 +5,14 @@ import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../daemo
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
 import { isBelow } from '../../../daemon/host/mount-table.ts';
-import { runsVolumeJobs } from '../../../daemon/local-path/rules/operation.ts';
-import { replicatesVolumes } from '../../../daemon/local-path/rules/replication/placement.ts';
 import {
   directoryOf,
   localPathProvisioner,
   localPathRootOf,
   volumesDirectoryIn,
-} from '../../../daemon/local-path/rules/volume.ts';
+} from '../../../daemon/volumes/directories/rules/volume.ts';
+import { runsVolumeJobs } from '../../../daemon/volumes/operations/rules/operation.ts';
+import { replicatesVolumes } from '../../../daemon/volumes/replication/rules/placement.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { UsageError } from '../../command-line/usage-error.ts';
 import { list } from '../../objects/objects.ts';

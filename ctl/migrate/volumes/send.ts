@@ -1,10 +1,10 @@
 // balsactl as the source of a copy: the sender of `volume move`, over the control API.
 
 import { Duplex } from 'node:stream';
-import type { CopyEnds } from '../../../daemon/local-path/leader/for-migrate.ts';
-import { ifInterrupted, sendPass } from '../../../daemon/local-path/node/for-migrate.ts';
-import type { CopyPass, PassResult } from '../../../daemon/local-path/rules/copy-pass.ts';
-import type { Progress } from '../../../daemon/local-path/rules/operation.ts';
+import type { CopyEnds } from '../../../daemon/volumes/entries/leader/for-migrate.ts';
+import { ifInterrupted, sendPass } from '../../../daemon/volumes/entries/node/for-migrate.ts';
+import type { CopyPass, PassResult } from '../../../daemon/volumes/operations/rules/copy-pass.ts';
+import type { Progress } from '../../../daemon/volumes/operations/rules/operation.ts';
 import type { FillResponse, VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
 import { type FoundDirectory, survey, viewPath } from './old-directory.ts';
 

@@ -1,7 +1,6 @@
 // The failing components of nodes, and the objects that they matter to.
 
 import { componentReportOf, failuresIn, isFailing } from '../../../daemon/apimachinery/balsa/component-report.ts';
-import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
 import { findCondition, isNodeReady, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import {
   entriesOf,
@@ -18,6 +17,7 @@ import { ingressclasses, leases } from '../../../daemon/apimachinery/types/resou
 import { commandText, runStatus } from '../../../daemon/health/problem.ts';
 import { effects, hasWarning, kinds } from '../../../daemon/health/rules/components.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
+import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import type { Component } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { type Cause, type CauseId, type Finding, isFault, isNote, warning } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';

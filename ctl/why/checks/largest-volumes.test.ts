@@ -1,5 +1,5 @@
 import t from 'tap';
-import { localPathObject } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathObject } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { checkNode } from './node.ts';
 
 const usedMiB = { small: 1, logs: 900, unmeasured: undefined, db: 20, cache: 5, elsewhere: 5000 };

@@ -1,5 +1,5 @@
 import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
-import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { readUsages } from '../../cluster/volume-usage.ts';
 import { formatBytes } from '../../output/columns.ts';
 import type { Finding } from '../explanation.ts';

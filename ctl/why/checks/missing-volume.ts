@@ -1,14 +1,14 @@
 import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
+import { isMissing } from '../../../daemon/volumes/directories/rules/volume.ts';
 import {
   awaitedDirectoryOf,
   blockingOperationOf,
   describeOperation,
   fillsNewVolume,
-} from '../../../daemon/local-path/rules/operation.ts';
-import { isMissing } from '../../../daemon/local-path/rules/volume.ts';
-import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
+} from '../../../daemon/volumes/operations/rules/operation.ts';
 import { checkReplication } from '../../losses/volume-findings.ts';
 import { type Cause, isNote } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';

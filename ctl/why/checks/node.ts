@@ -1,5 +1,4 @@
 import { componentsCondition } from '../../../daemon/apimachinery/balsa/component-report.ts';
-import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
 import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import { controlPlaneLabel } from '../../../daemon/apimachinery/node-roles.ts';
@@ -13,6 +12,7 @@ import { isOutOfService } from '../../../daemon/health/rules/pod-trouble.ts';
 import { isMissed, isOffOnPurpose } from '../../../daemon/health/rules/workloads.ts';
 import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
+import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';
 import { type Finding, isFault, type Step, warning } from '../explanation.ts';
 import { uncordonCommand } from '../remedies.ts';

@@ -1,8 +1,8 @@
-import { isSilent } from '../../../daemon/apimachinery/balsa/node-loss.ts';
 import { isNodeReady, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems } from '../../../daemon/health/rules/node-conditions.ts';
+import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { localVolumeOf, outlookOf } from '../../losses/lost-node.ts';
 import { isNote, isTrouble, warning } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';

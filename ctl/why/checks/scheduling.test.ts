@@ -1,5 +1,5 @@
 import t from 'tap';
-import { localPathObject } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathObject } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { checkScheduling } from './scheduling.ts';
 
 const node = (name: string, taint?: string) => ({

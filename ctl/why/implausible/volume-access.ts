@@ -2,7 +2,7 @@
 
 import type { Volume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
-import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { type Doubts, type Inspected, type Inspection, logged } from './doubt.ts';
 
 const quiet = { quiet: true };

@@ -2,7 +2,7 @@
 
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
-import { rancherProvisioner } from '../../local-path/rules/volume.ts';
+import { rancherProvisioner } from '../../volumes/directories/rules/volume.ts';
 import { k3sNamesAdvice } from '../k3s-advice.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 

@@ -1,20 +1,20 @@
-import { absenceAnnotation } from '../../apimachinery/balsa/node-loss.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { apiReferenceOf, isMirrorPod, mirrorAnnotation } from '../../apimachinery/mirror-pod.ts';
 import { isReservedNodeLabel } from '../../apimachinery/node-labels.ts';
 import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
-import { changedReplicationAnnotations } from '../../local-path/rules/replication/node-rights.ts';
-import { replicationAnnotation } from '../../local-path/rules/replication/record.ts';
-import { grownAnnotation, growRequestAnnotation } from '../../local-path/rules/size.ts';
+import { absenceAnnotation } from '../../node-loss/rules/node-loss.ts';
+import { grownAnnotation, growRequestAnnotation } from '../../volumes/directories/rules/size.ts';
 import {
   generationAnnotation,
   generationOf,
   localPathOf,
   makeRequestAnnotation,
   makeRequestOf,
-} from '../../local-path/rules/volume.ts';
+} from '../../volumes/directories/rules/volume.ts';
+import { changedReplicationAnnotations } from '../../volumes/replication/rules/node-rights.ts';
+import { replicationAnnotation } from '../../volumes/replication/rules/record.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, notFound } from '../status-errors.ts';

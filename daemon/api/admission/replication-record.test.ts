@@ -1,17 +1,17 @@
 import t from 'tap';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { persistentvolumes, secrets } from '../../apimachinery/types/resources.ts';
-import { pointedAtPrimary } from '../../local-path/rules/replication/primary.ts';
+import { generationAnnotation, localPathObject, localPathOf } from '../../volumes/directories/rules/volume.ts';
+import { pointedAtPrimary } from '../../volumes/replication/rules/primary.ts';
 import {
   type Replication,
   replicationAnnotation,
   replicationOf,
   secretOf,
   withReplication,
-} from '../../local-path/rules/replication/record.ts';
-import { copyReportPrefix } from '../../local-path/rules/replication/report.ts';
-import { afterTransition, withoutDeletedCopy } from '../../local-path/rules/replication/transitions.ts';
-import { generationAnnotation, localPathObject, localPathOf } from '../../local-path/rules/volume.ts';
+} from '../../volumes/replication/rules/record.ts';
+import { copyReportPrefix } from '../../volumes/replication/rules/report.ts';
+import { afterTransition, withoutDeletedCopy } from '../../volumes/replication/rules/transitions.ts';
 import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();

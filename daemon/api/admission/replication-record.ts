@@ -2,9 +2,9 @@
 // missed writes, so no manifest or backup of the PersistentVolume may bring one back.
 import type { Identity } from '../../apimachinery/identity.ts';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
-import { changedReplicationAnnotations, forbiddenChangeBy } from '../../local-path/rules/replication/node-rights.ts';
-import { withDistrustedRecord } from '../../local-path/rules/replication/operations.ts';
-import { replicationAnnotation, replicationOf } from '../../local-path/rules/replication/record.ts';
+import { changedReplicationAnnotations, forbiddenChangeBy } from '../../volumes/replication/rules/node-rights.ts';
+import { withDistrustedRecord } from '../../volumes/replication/rules/operations.ts';
+import { replicationAnnotation, replicationOf } from '../../volumes/replication/rules/record.ts';
 import { nodeNameOf } from '../authorization/node.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 

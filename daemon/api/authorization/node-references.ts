@@ -4,9 +4,9 @@ import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimach
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
 import { inTimeSlicesIfLong } from '../../lib/time-slices.ts';
-import { operationOf } from '../../local-path/rules/operation.ts';
-import { hasAnyCopyOn, mayReadSecret, volumeOfSecret } from '../../local-path/rules/replication/node-rights.ts';
-import { localPathOf } from '../../local-path/rules/volume.ts';
+import { localPathOf } from '../../volumes/directories/rules/volume.ts';
+import { operationOf } from '../../volumes/operations/rules/operation.ts';
+import { hasAnyCopyOn, mayReadSecret, volumeOfSecret } from '../../volumes/replication/rules/node-rights.ts';
 import type { CacheEvent, ResourceCache } from '../watchcache/resource-cache.ts';
 
 /** Secrets that a node needs to mount a volume, as `secrets namespace/name`. */

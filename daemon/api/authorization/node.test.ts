@@ -12,13 +12,13 @@ import {
   serviceaccounts,
   volumeattachments,
 } from '../../apimachinery/types/resources.ts';
-import { grownAnnotation, growRequestAnnotation } from '../../local-path/rules/size.ts';
+import { grownAnnotation, growRequestAnnotation } from '../../volumes/directories/rules/size.ts';
 import {
   deleteRequestAnnotation,
   generationAnnotation,
   localPathObject,
   makeRequestAnnotation,
-} from '../../local-path/rules/volume.ts';
+} from '../../volumes/directories/rules/volume.ts';
 import { startTestingServer } from '../testing/server.ts';
 
 const server = await startTestingServer();

@@ -1,8 +1,8 @@
 // `kubectl drain` and kured know nothing of the quorum or of replicated volumes, but they retry an eviction that is refused.
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
-import { isUnderOperation, whyVolumeNeedsNode } from '../../local-path/rules/replication/departure.ts';
-import { lastingClaimsOf } from '../../local-path/rules/replication/following-pods.ts';
+import { isUnderOperation, whyVolumeNeedsNode } from '../../volumes/replication/rules/departure.ts';
+import { lastingClaimsOf } from '../../volumes/replication/rules/following-pods.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import type { SubresourceCreate } from '../resource-api.ts';
 

@@ -1,4 +1,3 @@
-import { fastFailoverAnnotation } from '../../apimachinery/balsa/fast-failover-annotation.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { StatefulSet } from '../../apimachinery/types/apps-v1.ts';
@@ -18,6 +17,7 @@ import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
 import type { RuntimeClass } from '../../apimachinery/types/node-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+import { fastFailoverAnnotation } from '../../node-loss/rules/fast-failover-annotation.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { warnOfAddress, warnOfRange } from './address-warnings.ts';
 import { keyPairProblem } from './core/key-pair-warnings.ts';

@@ -4,7 +4,7 @@ import { encodeForStore, StoredObject } from '../registry/stored-object.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { qualifiedResource } from '../status-errors.ts';
 
-/** The keys that Balsa makes for a cluster's Secrets (cluster/secrets-encryption/key-set.ts). */
+/** The keys that Balsa makes for a cluster's Secrets (secrets-encryption/key-set.ts). */
 const ownKeyName = /^balsa-\d{1,9}-[0-9a-f]{8}$/;
 
 /** Where the missing key belongs. A server reads its own key file only when it starts. */

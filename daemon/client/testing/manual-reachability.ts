@@ -1,4 +1,9 @@
-import type { Reachability, ReachabilityWatch, Unreachable, UnreachableNodes } from '../reachability.ts';
+import type {
+  Reachability,
+  ReachabilityWatch,
+  Unreachable,
+  UnreachableNodes,
+} from '../../node-loss/rules/reachability.ts';
 
 /** A judge whose verdicts the test sets. */
 export class ManualReachability implements Reachability {

@@ -1,9 +1,9 @@
-import { needsOneWriter } from '../../apimachinery/balsa/run-twice.ts';
 import { canBeHeld } from '../../apimachinery/balsa/successors.ts';
 import { isPodAvailable, isPodReady } from '../../apimachinery/conditions.ts';
 import { scaledValue } from '../../apimachinery/int-or-string.ts';
 import type { DaemonSet } from '../../apimachinery/types/apps-v1.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import { needsOneWriter } from '../../node-loss/rules/run-twice.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { isUpdated, nodeFitness } from './daemon-pod.ts';
 

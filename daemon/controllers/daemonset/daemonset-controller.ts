@@ -1,5 +1,4 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { needsOneWriter } from '../../apimachinery/balsa/run-twice.ts';
 import { isHeld } from '../../apimachinery/balsa/successors.ts';
 import { isPodActive, isPodAvailable, isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
@@ -12,6 +11,7 @@ import { specSelector } from '../../client/label-index.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { backoffMs } from '../../lib/backoff.ts';
+import { needsOneWriter } from '../../node-loss/rules/run-twice.ts';
 import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { nextAvailableInMs } from '../workload/availability.ts';

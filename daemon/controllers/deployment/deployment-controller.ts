@@ -1,5 +1,4 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { whyNoSurge } from '../../apimachinery/balsa/run-twice.ts';
 import { isHeld, successorAnnotation, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -11,6 +10,7 @@ import { hasData } from '../../apimachinery/written-volumes.ts';
 import type { Informer } from '../../client/informer.ts';
 import { selecting, specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { whyNoSurge } from '../../node-loss/rules/run-twice.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { claimObjects } from '../workload/claim.ts';

@@ -4,7 +4,7 @@
 // held. When that pod is prepared, the incumbent is emptied, and only then the new set loses the annotation.
 //
 // An only replica with a host port rolls out in the same way, because a surge would wait for ever for the old pod's port.
-import { allowsOnePod, whyNoSurge } from '../../apimachinery/balsa/run-twice.ts';
+
 import { canBeHeld, isHeld, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { hasStarted } from '../../apimachinery/claim-users.ts';
 import { isPodActive } from '../../apimachinery/conditions.ts';
@@ -13,6 +13,7 @@ import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts
 import type { Node, Pod, PodSpec } from '../../apimachinery/types/core-v1.ts';
 import { hasData } from '../../apimachinery/written-volumes.ts';
 import type { Informer } from '../../client/informer.ts';
+import { allowsOnePod, whyNoSurge } from '../../node-loss/rules/run-twice.ts';
 import { controlledBy } from '../workload/pod-index.ts';
 import { canTakeOver } from '../workload/predecessors.ts';
 import { findNewSet } from './new-replica-set.ts';

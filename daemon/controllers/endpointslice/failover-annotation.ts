@@ -1,7 +1,7 @@
-import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
-import { type WorkloadLookups, whyRunsOnce } from '../../apimachinery/balsa/run-twice.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { fastFailoverChoiceOf } from '../../node-loss/rules/fast-failover-annotation.ts';
+import { type WorkloadLookups, whyRunsOnce } from '../../node-loss/rules/run-twice.ts';
 import { belongsInEndpoints } from './pod-endpoint.ts';
 
 /** These create a replacement only after the pod has stopped, so holding the pod never makes it run twice. */

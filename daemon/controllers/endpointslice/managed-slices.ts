@@ -1,5 +1,4 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { fastFailoverAnnotation } from '../../apimachinery/balsa/fast-failover-annotation.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { isControlledBy, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -8,6 +7,7 @@ import { endpointslices } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
+import { fastFailoverAnnotation } from '../../node-loss/rules/fast-failover-annotation.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { isTerminating } from '../workload/pod-state.ts';

@@ -1,5 +1,3 @@
-import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
-import { isPresumedServing, isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -7,6 +5,8 @@ import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { indexByLabel, mapSelector, selectedBy, selecting } from '../../client/label-index.ts';
+import { fastFailoverChoiceOf } from '../../node-loss/rules/fast-failover-annotation.ts';
+import { isPresumedServing, isSuspectedDown } from '../../node-loss/rules/node-loss.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { indexPodsByNode } from '../node/node-lifecycle.ts';
 import { isTerminating } from '../workload/pod-state.ts';

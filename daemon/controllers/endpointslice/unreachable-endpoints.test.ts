@@ -1,7 +1,7 @@
 import t from 'tap';
 import { endpoints, endpointslices, pods, services } from '../../apimachinery/types/resources.ts';
+import { ThreeNodes, writesToShare } from '../../node-loss/pods/testing/three-nodes.ts';
 import { objectKey } from '../object-key.ts';
-import { ThreeNodes, writesToShare } from '../replacement/testing/three-nodes.ts';
 
 const annotation = 'balsa.io/fast-failover';
 /** Its pods are not replaced early, so only the endpoints change. */

@@ -3,10 +3,11 @@
 //
 // A suspicion may be wrong, so it never takes away the last endpoints of a Service's port. It comes from the leader's own
 // probes or from its verdict, so no agent can remove the endpoints of another node.
-import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
-import { isPresumedServing } from '../../apimachinery/balsa/node-loss.ts';
+
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
+import { fastFailoverChoiceOf } from '../../node-loss/rules/fast-failover-annotation.ts';
+import { isPresumedServing } from '../../node-loss/rules/node-loss.ts';
 import { belongsInEndpoints, endpointPortsOf, podIpsOf } from './pod-endpoint.ts';
 
 /** The ports, in each IP family, that the pod serves for this Service. */

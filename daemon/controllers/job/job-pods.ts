@@ -1,5 +1,4 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { isOnlyWriterJob } from '../../apimachinery/balsa/run-twice.ts';
 import { isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
@@ -9,6 +8,7 @@ import { jobs, pods } from '../../apimachinery/types/resources.ts';
 import { writeToSameVolume } from '../../apimachinery/written-volumes.ts';
 import type { Informer } from '../../client/informer.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
+import { isOnlyWriterJob } from '../../node-loss/rules/run-twice.ts';
 import type { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';

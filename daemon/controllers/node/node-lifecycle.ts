@@ -1,10 +1,4 @@
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import {
-  isOnlyDaemonSilent,
-  isPresumedServing,
-  nodeLossOf,
-  presumedServing,
-} from '../../apimachinery/balsa/node-loss.ts';
 import { operatorOfPod } from '../../apimachinery/balsa/operators.ts';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
@@ -14,6 +8,7 @@ import type { Informer } from '../../client/informer.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { runningTime } from '../../lib/running-time.ts';
 import { inTimeSlicesIfLong, timeSlicesIfLong } from '../../lib/time-slices.ts';
+import { isOnlyDaemonSilent, isPresumedServing, nodeLossOf, presumedServing } from '../../node-loss/rules/node-loss.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { objectKey } from '../object-key.ts';
 import { type Assessment, assessNode, type NodeHealth, readinessOf } from './node-health.ts';

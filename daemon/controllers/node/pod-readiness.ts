@@ -1,12 +1,12 @@
 // A silent kubelet cannot take its pods out of service, so the leader does.
 import { isTooLate } from '../../apimachinery/api-error.ts';
-import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { isPodActive, isPodReady } from '../../apimachinery/conditions.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
 import { mapSelector, selectedBy, selecting } from '../../client/label-index.ts';
+import { isSilent } from '../../node-loss/rules/node-loss.ts';
 import type { ControllerContext } from '../controller-context.ts';
 
 /** Does nothing if the pod has changed since it was read. */

@@ -1,10 +1,4 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import {
-  type ReplacementLookups,
-  replacementReasonOf,
-  whyNotReplaceable,
-} from '../../apimachinery/balsa/pod-replacement.ts';
-import { onlyWriterOf } from '../../apimachinery/balsa/run-twice.ts';
 import { isHeld, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { isPodActive, isPodAvailable, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -18,13 +12,19 @@ import type { Informer } from '../../client/informer.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { replacementLookups } from '../../node-loss/pods/lookups.ts';
+import {
+  type ReplacementLookups,
+  replacementReasonOf,
+  whyNotReplaceable,
+} from '../../node-loss/rules/pod-replacement.ts';
+import { onlyWriterOf } from '../../node-loss/rules/run-twice.ts';
 import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { revisionAnnotation } from '../deployment/revision.ts';
 import { isEmpty } from '../deployment/rollout-limits.ts';
 import { DeletedNamespaces } from '../namespace/deleted-namespaces.ts';
 import { objectKey } from '../object-key.ts';
-import { replacementLookups } from '../replacement/lookups.ts';
 import { nextAvailableInMs } from '../workload/availability.ts';
 import { claimObjects } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';

@@ -1,9 +1,9 @@
-import { isBeingReplaced } from '../../apimachinery/balsa/pod-replacement.ts';
 import { isPodAvailable, isPodReady } from '../../apimachinery/conditions.ts';
 import { matchLabels } from '../../apimachinery/label-selector.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ReplicaSetCondition } from '../../apimachinery/types/apps-v1.ts';
 import type { Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
+import { isBeingReplaced } from '../../node-loss/rules/pod-replacement.ts';
 import { omitZero, sameStatus } from '../workload/status-equal.ts';
 
 /** Status of a ReplicaSet and of a ReplicationController alike. */

@@ -9,13 +9,12 @@ import {
   volumeattributesclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
-import { operationOf, volumeJobsAnnotation } from '../../local-path/rules/operation.ts';
 import {
   enforceSizeAnnotation,
   enforcesSize,
   grownAnnotation,
   growRequestAnnotation,
-} from '../../local-path/rules/size.ts';
+} from '../../volumes/directories/rules/size.ts';
 import {
   directoryRemoved,
   generationAnnotation,
@@ -26,7 +25,8 @@ import {
   localPathRootAnnotation,
   makeRequestOf,
   volumesToDeleteAnnotation,
-} from '../../local-path/rules/volume.ts';
+} from '../../volumes/directories/rules/volume.ts';
+import { operationOf, volumeJobsAnnotation } from '../../volumes/operations/rules/operation.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const controllers = [

@@ -33,9 +33,9 @@ import {
   isRancherProvisioner,
   LocalPathReclaimer,
   tellClassPaths,
-} from '../../local-path/leader/provisioner/index.ts';
-import { replicatesVolumes, whyClusterCannotReplicate } from '../../local-path/rules/replication/placement.ts';
-import { generationOf, localPathOf } from '../../local-path/rules/volume.ts';
+} from '../../volumes/directories/leader/index.ts';
+import { generationOf, localPathOf } from '../../volumes/directories/rules/volume.ts';
+import { replicatesVolumes, whyClusterCannotReplicate } from '../../volumes/replication/rules/placement.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { bindClaim, setClaimPhase, setVolumePhase, unbindVolume } from './binding-writes.ts';

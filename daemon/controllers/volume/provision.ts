@@ -22,18 +22,10 @@ import {
   unsupportedByLocalPath,
   volumeTypeOf,
   whySizeIsRefused,
-} from '../../local-path/leader/provisioner/index.ts';
-import { freeBytesOf } from '../../local-path/rules/free-space.ts';
-import { whyMountOptionsAreRefused } from '../../local-path/rules/mount-options.ts';
-import { withOperation } from '../../local-path/rules/operation-writes.ts';
-import {
-  classEnforcesSize,
-  replicatesVolumes,
-  whyClusterCannotReplicate,
-  whyReplicasAreRefused,
-} from '../../local-path/rules/replication/placement.ts';
-import { whyNodeHoldsNoCopy } from '../../local-path/rules/replication/report.ts';
-import { enforceSizeAnnotation, sizeOf } from '../../local-path/rules/size.ts';
+} from '../../volumes/directories/leader/index.ts';
+import { freeBytesOf } from '../../volumes/directories/rules/free-space.ts';
+import { whyMountOptionsAreRefused } from '../../volumes/directories/rules/mount-options.ts';
+import { enforceSizeAnnotation, sizeOf } from '../../volumes/directories/rules/size.ts';
 import {
   directoryOf,
   firstGeneration,
@@ -43,7 +35,15 @@ import {
   localPathRootOf,
   makeRequestAnnotation,
   volumesDirectoryIn,
-} from '../../local-path/rules/volume.ts';
+} from '../../volumes/directories/rules/volume.ts';
+import { withOperation } from '../../volumes/operations/rules/operation-writes.ts';
+import {
+  classEnforcesSize,
+  replicatesVolumes,
+  whyClusterCannotReplicate,
+  whyReplicasAreRefused,
+} from '../../volumes/replication/rules/placement.ts';
+import { whyNodeHoldsNoCopy } from '../../volumes/replication/rules/report.ts';
 import type { ControllerContext } from '../controller-context.ts';
 
 /** Hands a claim to the provisioner of its class. `node`: the one that the scheduler has selected. */

@@ -3,8 +3,8 @@ import { parseQuantity, type Quantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { requestOf } from '../../apimachinery/volume-match.ts';
-import { expandLocalPath } from '../../local-path/leader/provisioner/index.ts';
-import { localPathOf } from '../../local-path/rules/volume.ts';
+import { expandLocalPath } from '../../volumes/directories/leader/index.ts';
+import { localPathOf } from '../../volumes/directories/rules/volume.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { preResizeCapacity } from './binding-writes.ts';
 

@@ -1,8 +1,8 @@
 import t from 'tap';
 import { workload } from '../../apimachinery/testing/objects.ts';
 import { deployments, pods, replicasets } from '../../apimachinery/types/resources.ts';
+import { ThreeNodes, writesToShare } from '../../node-loss/pods/testing/three-nodes.ts';
 import { objectKey } from '../object-key.ts';
-import { ThreeNodes, writesToShare } from '../replacement/testing/three-nodes.ts';
 
 const web = { namespace: 'default', name: 'web' };
 const recreate = { strategy: { type: 'Recreate' } };

@@ -2,9 +2,9 @@
 // leader speaks for the cluster, and without a quorum the first of the remaining servers does.
 
 import { join } from 'node:path';
-import { type ClusterStore, isExternal } from '../../cluster/cluster-store.ts';
 import { digestOf } from '../../config/cluster-settings.ts';
 import type { Config } from '../../config/options.ts';
+import { type ClusterStore, isExternal } from '../../external-etcd/cluster-store.ts';
 import { sleepUnlessAborted, within } from '../../lib/bounded-wait.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Report } from '../../lib/components/component.ts';

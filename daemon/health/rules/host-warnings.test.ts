@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { certificateDates } from '../../cluster/pki/certificate-dates.ts';
+import { certificateDates } from '../../pki/certificate-dates.ts';
 import { createCa } from '../../transport/tls/certificate.ts';
 import { certificateWarning, fixedNodejs, nodejsWarning } from './host-warnings.ts';
 

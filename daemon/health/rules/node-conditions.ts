@@ -2,12 +2,12 @@
 
 import { componentReportOf, componentsCondition, failuresIn } from '../../apimachinery/balsa/component-report.ts';
 import { duplicateConditionType } from '../../apimachinery/balsa/duplicate-node.ts';
-import { nodeLossCondition } from '../../apimachinery/balsa/node-loss.ts';
 import { brokenPathsCondition } from '../../apimachinery/balsa/pod-network.ts';
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Node, NodeCondition, Pod } from '../../apimachinery/types/core-v1.ts';
 import { isIpv6 } from '../../lib/ip.ts';
 import { own } from '../../lib/own-keys.ts';
+import { nodeLossCondition } from '../../node-loss/rules/node-loss.ts';
 
 export interface NodeProblem {
   /** `NotReady`, `Cordoned`, `TooManyPods`, `PodRangeFull`, the type of a condition, or the key of a taint. */

@@ -1,7 +1,8 @@
 // The warnings of a node that is Ready: it keeps losing contact, or has no room for another pod.
-import { lossWindowMs, maxRecordedLosses, recentLossesOf } from '../../apimachinery/balsa/node-loss.ts';
+
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
+import { lossWindowMs, maxRecordedLosses, recentLossesOf } from '../../node-loss/rules/node-loss.ts';
 import { askWhy, type Problem } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
 import { capacityProblems } from './node-conditions.ts';

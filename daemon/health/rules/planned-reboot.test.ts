@@ -1,5 +1,5 @@
 import t from 'tap';
-import { deviceWith, reportedVolume } from '../../local-path/rules/replication/testing/reported-volume.ts';
+import { deviceWith, reportedVolume } from '../../volumes/replication/rules/testing/reported-volume.ts';
 import { judgeObjects } from '../judge.ts';
 import { listOf } from '../testing/objects.ts';
 import { nodeRule } from './nodes.ts';

@@ -1,6 +1,5 @@
 // Decides whether one pod is in trouble, and says why in Balsa's own words.
 
-import { isSilent } from '../../apimachinery/balsa/node-loss.ts';
 import { isDiagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { waitingForOldPod } from '../../apimachinery/balsa/successors.ts';
 import {
@@ -18,6 +17,7 @@ import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, storageclasses } from '../../apimachinery/types/resources.ts';
+import { isSilent } from '../../node-loss/rules/node-loss.ts';
 import { isName, oneWord, pressures, timeOf } from '../problem.ts';
 import type { ObjectFacts } from '../rule.ts';
 import { hasFailedOnce, isAboutToRestart, podGraceMs, startingMs } from './progress.ts';

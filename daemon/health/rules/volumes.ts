@@ -1,16 +1,22 @@
 // The local-path volumes that are missing, wait for a person, or lack the protection of their second copy.
 import type { Node, PersistentVolume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumes } from '../../apimachinery/types/resources.ts';
-import { awaitedDirectoryOf, operationOf } from '../../local-path/rules/operation.ts';
-import { type ObservedCopy, observeCopy } from '../../local-path/rules/replication/copy-health.ts';
+import {
+  generationOf,
+  isMissing,
+  localPathOf,
+  type Orphan,
+  orphansOf,
+} from '../../volumes/directories/rules/volume.ts';
+import { awaitedDirectoryOf, operationOf } from '../../volumes/operations/rules/operation.ts';
+import { type ObservedCopy, observeCopy } from '../../volumes/replication/rules/copy-health.ts';
 import {
   lacksProtection,
   type ReplicationHealth,
   replicationHealth,
   verdictText,
-} from '../../local-path/rules/replication/health.ts';
-import { replicationOf } from '../../local-path/rules/replication/record.ts';
-import { generationOf, isMissing, localPathOf, type Orphan, orphansOf } from '../../local-path/rules/volume.ts';
+} from '../../volumes/replication/rules/health.ts';
+import { replicationOf } from '../../volumes/replication/rules/record.ts';
 import { askWhy, type Problem, runStatus } from '../problem.ts';
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
 

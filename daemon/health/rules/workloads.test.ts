@@ -1,5 +1,5 @@
 import t from 'tap';
-import { nodeLossCondition } from '../../apimachinery/balsa/node-loss.ts';
+import { nodeLossCondition } from '../../node-loss/rules/node-loss.ts';
 import { judgeObjects } from '../judge.ts';
 import { listOf } from '../testing/objects.ts';
 import { lostNodeRule } from './nodes.ts';

@@ -1,7 +1,7 @@
 // The kubelet of a node whose container runtime is down at the start. It keeps the Node NotReady and touches no pod.
 import type { ComponentTable } from '../../lib/components/component.ts';
 import { every } from '../../lib/periodic.ts';
-import { checkRuntime } from '../runtime-check.ts';
+import { checkRuntime } from '../runtime/runtime-check.ts';
 import type { Runtime } from './runtime.ts';
 import { type KubeletComponentContext, type KubeletEnv, type KubeletParts, kubeletComponents } from './table.ts';
 

@@ -2,15 +2,15 @@ import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { findFileSystems } from '../../host/file-systems.ts';
 import { kubernetesVersion } from '../../lib/version.ts';
-import { defaultVolumesDirectory, FreeSpaceReport, whyHostHoldsNoCopy } from '../../local-path/node/index.ts';
+import { defaultVolumesDirectory, FreeSpaceReport, whyHostHoldsNoCopy } from '../../volumes/entries/node/index.ts';
 import { DuplicateMachineGuard } from '../node/duplicate-machine.ts';
 import { bootId, systemInfo } from '../node/host-facts.ts';
 import { orLastKnown } from '../node/last-known.ts';
 import { NodeLease } from '../node/node-lease.ts';
 import { NodeRegistration } from '../node/node-registration.ts';
 import type { NodeFacts } from '../node/node-status.ts';
-import type { Image } from '../runtime.ts';
-import { noFeatures } from '../runtime-features.ts';
+import type { Image } from '../runtime/runtime.ts';
+import { noFeatures } from '../runtime/runtime-features.ts';
 
 import type { KubeletComponentContext, KubeletNeeds } from './table.ts';
 

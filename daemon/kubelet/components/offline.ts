@@ -6,8 +6,8 @@ import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import type { ImageManager } from '../images/image-manager.ts';
-import { overrideRuntime } from '../override-runtime.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import { overrideRuntime } from '../runtime/override-runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 
 /** Given to a kubelet whose client answers from the node's checkpoint. It then removes nothing because the API lacks it. */
 export interface OfflineOptions {

@@ -6,7 +6,7 @@ import {
 } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import type { ContainerAllocateResponse } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import type { Image } from '../runtime.ts';
+import type { Image } from '../runtime/runtime.ts';
 import { expandAll } from './expansion.ts';
 import { containerAnnotations, containerLabels } from './labels.ts';
 import { linuxResources, type NodeResources } from './resources.ts';

@@ -1,5 +1,5 @@
 // Linux's limits on what execve takes. Beyond them a container's log says only "argument list too long".
-import type { ContainerConfig } from '../runtime.ts';
+import type { ContainerConfig } from '../runtime/runtime.ts';
 
 /** With pages of 4 KiB and a stack limit of 8 MiB. Larger ones allow more, so exceeding these is only a warning. */
 const maxStringBytes = 128 * 1024;

@@ -4,8 +4,8 @@
 // container's OCI spec names them too. CRI has a field for that, which containerd 2.1 and earlier ignore.
 import { ContainersService as Containers } from '../../../proto/generated/containerd/containers.ts';
 import type { Mount } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { overrideRuntime } from '../override-runtime.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import { overrideRuntime } from '../runtime/override-runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { connectUnary } from '../unary-client.ts';
 import { parseOciSpec } from './oci-spec.ts';
 

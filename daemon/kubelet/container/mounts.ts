@@ -11,7 +11,7 @@ import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import type { KubeletHost } from '../host.ts';
 import { containerDirectory, hostsFilePath, type KubeletPaths, subPathsDirectory } from '../paths.ts';
 import { writeMountedFile } from '../pod-files/mounted-file.ts';
-import { handlerHas, type RuntimeFeatures } from '../runtime-features.ts';
+import { handlerHas, type RuntimeFeatures } from '../runtime/runtime-features.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';
 import { mountsOverDeclaredVolumes } from './declared-volumes.ts';
 import { expand } from './expansion.ts';

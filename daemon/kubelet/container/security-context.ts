@@ -18,7 +18,7 @@ import type {
   SecurityContext,
 } from '../../apimachinery/types/core-v1.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
-import type { Image } from '../runtime.ts';
+import type { Image } from '../runtime/runtime.ts';
 import { containerSeLinuxOptions } from '../security-modules/selinux-level.ts';
 import { formatPod } from './labels.ts';
 

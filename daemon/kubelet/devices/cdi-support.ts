@@ -1,6 +1,6 @@
 import { RuntimeServiceService } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import type { ContainerRuntime } from '../runtime.ts';
-import { traitsOf } from '../runtime-traits.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
+import { traitsOf } from '../runtime/runtime-traits.ts';
 import { connectUnary } from '../unary-client.ts';
 
 const statusTimeoutMs = 10_000;

@@ -7,7 +7,7 @@ import { containerHash, uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import { isExited, isRunning, newestContainer, type RuntimeContainer } from '../pods/pod-runtime.ts';
 import type { PodState } from '../pods/pod-state.ts';
-import type { ContainerConfig } from '../runtime.ts';
+import type { ContainerConfig } from '../runtime/runtime.ts';
 import { OpenFiles } from './container-files.ts';
 import { diagnoseStart, type FailedStart } from './failed-start.ts';
 import { reviewLimits } from './limits/review.ts';

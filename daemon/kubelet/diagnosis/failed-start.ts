@@ -6,7 +6,7 @@ import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { isForeign, otherPlatform } from '../images/image-advice.ts';
 import { architecture } from '../node/host-facts.ts';
-import type { ContainerConfig, ImageConfig } from '../runtime.ts';
+import type { ContainerConfig, ImageConfig } from '../runtime/runtime.ts';
 import { ContainerFiles, isDirectory, type OpenFiles } from './container-files.ts';
 import { hasEmulator } from './executable-format.ts';
 import { type Inspection, mayExecute, modeOf, specOfMount, type User } from './inspection.ts';

@@ -4,7 +4,7 @@ import { isRuntimeError, type RpcCode } from '../../host/runtime-error.ts';
 import { nearestName } from '../../lib/near-name.ts';
 import { type PullAttempt, pullHint } from '../images/image-advice.ts';
 import { fullImageName, repositoryOf } from '../images/reference.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 
 export const invalidImageName = (image: string): Diagnosis => ({
   reason: 'InvalidImageName',

@@ -8,7 +8,7 @@ import { ifMissing } from '../../lib/errors.ts';
 import { parseSocketTables } from '../../lib/socket-tables.ts';
 import { type ProbeFailure, resolvePort } from '../probes/handlers.ts';
 import type { ProbeKind } from '../probes/results.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { ContainerFiles, OpenFiles } from './container-files.ts';
 import { suggestion } from './diagnosed-error.ts';
 import { diagnoseProgram, usualPath } from './program.ts';

@@ -5,7 +5,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { dottedSysctl } from '../container/sandbox-config.ts';
 import { messagePatterns } from '../message-patterns.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { suggestion } from './diagnosed-error.ts';
 import { tinyMemoryLimit } from './memory-limit.ts';
 

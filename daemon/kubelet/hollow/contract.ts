@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { RuntimeError } from '../../host/runtime-error.ts';
-import type { ContainerConfig, PodSandboxConfig } from '../runtime.ts';
+import type { ContainerConfig, PodSandboxConfig } from '../runtime/runtime.ts';
 
 /** A demand of a real runtime on its kubelet. Returns what is wrong with a request, or false. */
 type Rule<Request> = (request: Request) => string | false;

@@ -1,6 +1,6 @@
 import { resolveSubPath } from '../container/sub-path.ts';
 import type { KubeletHost } from '../host.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { unmountedLocalVolume } from '../volumes/local-volume.ts';
 
 const nothing = async (): Promise<void> => {};

@@ -18,8 +18,8 @@ import type {
   ExecResult,
   ImageConfig,
   PodSandboxConfig,
-} from '../runtime.ts';
-import { noFeatures, type RuntimeFeatures } from '../runtime-features.ts';
+} from '../runtime/runtime.ts';
+import { noFeatures, type RuntimeFeatures } from '../runtime/runtime-features.ts';
 import { checkContainer } from './contract.ts';
 
 export interface HollowOptions {

@@ -8,7 +8,7 @@ import { measureDirectories } from '../../host/disk-usage.ts';
 import { isRuntimeError } from '../../host/runtime-error.ts';
 import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { snapshotterAt } from '../containerd-quirks.ts';
+import { snapshotterAt } from '../runtime/containerd/quirks.ts';
 import { ContainerdClient, expiryLabel, type Snapshot, slowDiskTimeoutMs } from './containerd-client.ts';
 import { findImageDamage } from './image-damage.ts';
 import { type Descriptor, partsOf } from './image-parts.ts';

@@ -5,7 +5,7 @@ import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { isDiskFull, replaceFileAsync } from '../../lib/replace-file.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import type { Snapshot } from './containerd-client.ts';
 import { type ContainerdStore, checkPrefix, type StoredImage } from './containerd-store.ts';
 import { isShipped } from './reference.ts';

@@ -2,7 +2,7 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
-import type { RegistryAuth } from '../runtime.ts';
+import type { RegistryAuth } from '../runtime/runtime.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { anyone, type PullRecords, secretGrant, sha256 } from './pull-records.ts';
 import { type PullCredential, pullCredentials } from './pull-secrets.ts';

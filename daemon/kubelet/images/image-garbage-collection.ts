@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import type { ImageGcPolicy } from '../../config/kubelet-settings.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { ContainerRuntime, Image } from '../runtime.ts';
+import type { ContainerRuntime, Image } from '../runtime/runtime.ts';
 import { fullImageName } from './reference.ts';
 
 export interface DiskUsage {

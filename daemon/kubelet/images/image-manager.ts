@@ -10,7 +10,7 @@ import { uidOf } from '../container/labels.ts';
 import { diagnosed, diagnosisIn } from '../diagnosis/diagnosed-error.ts';
 import { diagnosePull, imageNotOnNode, invalidImageName } from '../diagnosis/image-pull.ts';
 import { type KubeletEvents, waitFor } from '../events.ts';
-import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime.ts';
+import type { ContainerRuntime, Image, PodSandboxConfig } from '../runtime/runtime.ts';
 import { imageAccess } from './image-access.ts';
 import { inspectAdvice, pullHint } from './image-advice.ts';
 import type { NodeCredentials } from './node-credentials.ts';

@@ -7,9 +7,9 @@ import { argv } from '../../lib/argv.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { isInstalled } from '../../lib/program-path.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { callDocker, dockerResponse, openDockerRequest } from '../docker/docker-api.ts';
-import type { ContainerRuntime } from '../runtime.ts';
-import type { RuntimeTraits } from '../runtime-traits.ts';
+import { callDocker, dockerResponse, openDockerRequest } from '../runtime/docker/docker-api.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
+import type { RuntimeTraits } from '../runtime/runtime-traits.ts';
 import { type ArchiveImage, ImageRequestError } from './archive-index.ts';
 import { type ArchiveOptions, copyArchive, ctrImages, importArchive } from './import-archive.ts';
 

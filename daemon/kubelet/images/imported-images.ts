@@ -6,7 +6,7 @@ import { errorMessage } from '../../lib/errors.ts';
 import { own } from '../../lib/own-keys.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
 import { pollUntil } from '../../lib/retry.ts';
-import type { ContainerRuntime, Image } from '../runtime.ts';
+import type { ContainerRuntime, Image } from '../runtime/runtime.ts';
 import { type ArchiveImage, checkedName, ImageRequestError } from './archive-index.ts';
 import type { DurableLayers } from './durable-layers.ts';
 import type { ImageStore } from './image-store.ts';

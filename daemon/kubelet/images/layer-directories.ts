@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import type { KubeletContext } from '../context.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import type { ContainerdStore } from './containerd-store.ts';
 
 /** Finds the directories of an image's layers. The replicas of a workload fail together, so containerd is asked once for each image. */

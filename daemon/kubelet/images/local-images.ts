@@ -5,8 +5,8 @@ import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { overrideRuntime } from '../override-runtime.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import { overrideRuntime } from '../runtime/override-runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import type { DurableLayers } from './durable-layers.ts';
 import type { ImageStore } from './image-store.ts';
 

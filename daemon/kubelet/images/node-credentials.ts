@@ -3,7 +3,7 @@ import { InputError, readTextFile } from '../../apimachinery/text-file.ts';
 import type { CredentialPaths } from '../../config/kubelet-settings.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { RegistryAuth } from '../runtime.ts';
+import type { RegistryAuth } from '../runtime/runtime.ts';
 import { CredentialProvider } from './credential-provider.ts';
 import { readProviderConfig } from './credential-provider-config.ts';
 import { type Entries, matchingAuths } from './pull-secrets.ts';

@@ -3,7 +3,7 @@ import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Mutex } from '../../lib/mutex.ts';
 import { makeDurableDirectory, replaceFileAsync } from '../../lib/replace-file.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 
 /** The grant of an image that was pulled without credentials, or with the node's. */
 export const anyone = 'anyone';

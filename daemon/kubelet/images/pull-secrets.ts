@@ -1,7 +1,7 @@
 import type { Pod, Secret } from '../../apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ConfigSource } from '../container/environment.ts';
-import type { RegistryAuth } from '../runtime.ts';
+import type { RegistryAuth } from '../runtime/runtime.ts';
 import { registryOf } from './reference.ts';
 
 interface DockerEntry {

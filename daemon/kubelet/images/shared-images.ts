@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { replaceFile } from '../../lib/replace-file.ts';
-import { overrideRuntime } from '../override-runtime.ts';
-import type { ContainerRuntime, Image } from '../runtime.ts';
+import { overrideRuntime } from '../runtime/override-runtime.ts';
+import type { ContainerRuntime, Image } from '../runtime/runtime.ts';
 import { fullImageName } from './reference.ts';
 
 /** The names under which the kubelet pulled each image, by its id. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import type { EvictionSignal } from '../../config/kubelet-settings.ts';
 import type { FileSystems } from '../../host/file-systems.ts';
-import { resticStartUpBytes } from '../../restic/start-up-memory.ts';
+import { resticStartUpBytes } from '../../volumes/backups/restic/start-up-memory.ts';
 import type { Pressures } from './node-status.ts';
 
 /** How much is left of something that pods can use up. */

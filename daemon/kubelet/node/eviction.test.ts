@@ -1,8 +1,8 @@
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { runProcess } from '../../restic/process.ts';
-import { noteResticStart } from '../../restic/start-up-memory.ts';
+import { runProcess } from '../../volumes/backups/restic/process.ts';
+import { noteResticStart } from '../../volumes/backups/restic/start-up-memory.ts';
 import { pressureRefusal } from '../pods/pressure-admission.ts';
 import { settingsOf } from '../testing/settings.ts';
 import { EvictionManager } from './eviction.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { podsCgroupPath } from '../../host/cgroup-names.ts';
 import type { FileSystems } from '../../host/file-systems.ts';
-import type { Trash } from '../../local-path/node/index.ts';
+import type { Trash } from '../../volumes/entries/node/index.ts';
 import { cgroupUsage } from '../container/cgroup-usage.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';

@@ -11,9 +11,9 @@ import { diskAdvice } from '../../lib/disk-health.ts';
 import { isInUserNamespace } from '../../lib/id-maps.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { isInstalled } from '../../lib/program-path.ts';
-import { usesSystemdCgroups } from '../containerd-config.ts';
-import { dockerProblem } from '../docker/docker-api.ts';
 import { messagePatterns } from '../message-patterns.ts';
+import { usesSystemdCgroups } from '../runtime/containerd/config.ts';
+import { dockerProblem } from '../runtime/docker/docker-api.ts';
 import { containerPolicyCommand, hasContainerPolicy, hostHasSeLinux } from '../security-modules/selinux-host.ts';
 import { diskFault } from './disk-writable.ts';
 import {

@@ -1,7 +1,7 @@
 import type { FillingDisk } from '../../apimachinery/balsa/low-space.ts';
-import { shutdownMessage } from '../../apimachinery/balsa/node-loss.ts';
-import type { ContainerRuntime } from '../runtime.ts';
-import { runtimeProblem } from '../runtime-check.ts';
+import { shutdownMessage } from '../../node-loss/rules/node-loss.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
+import { runtimeProblem } from '../runtime/runtime-check.ts';
 import type { PressureCauses, Pressures } from './node-status.ts';
 
 /** Without a list from the runtime for this long, what pods do is not known. */

@@ -15,11 +15,11 @@ import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { retry } from '../../lib/retry.ts';
 import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
-import type { FreeSpaceReport } from '../../local-path/node/index.ts';
-import { freeSpaceAnnotation } from '../../local-path/rules/free-space.ts';
-import { volumeJobsAnnotation, volumeJobsVersion } from '../../local-path/rules/operation.ts';
-import { drbdAnnotation } from '../../local-path/rules/replication/report.ts';
-import { identitiesAnnotation, localPathRootAnnotation } from '../../local-path/rules/volume.ts';
+import { freeSpaceAnnotation } from '../../volumes/directories/rules/free-space.ts';
+import { identitiesAnnotation, localPathRootAnnotation } from '../../volumes/directories/rules/volume.ts';
+import type { FreeSpaceReport } from '../../volumes/entries/node/index.ts';
+import { volumeJobsAnnotation, volumeJobsVersion } from '../../volumes/operations/rules/operation.ts';
+import { drbdAnnotation } from '../../volumes/replication/rules/report.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { WatchedObjects } from '../watched-objects.ts';
 import {

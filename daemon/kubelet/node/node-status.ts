@@ -9,7 +9,7 @@ import type {
   NodeStatus,
   NodeSystemInfo,
 } from '../../apimachinery/types/core-v1.ts';
-import type { Image } from '../runtime.ts';
+import type { Image } from '../runtime/runtime.ts';
 import type { HostResources } from './host-facts.ts';
 
 const maxImages = 50;

@@ -8,9 +8,9 @@ import { ifMissing } from '../../lib/errors.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
 import type { ContainerdStore } from '../images/containerd-store.ts';
+import { withLinkedLogs } from '../logs/pod-logs.ts';
 import { containerDirectory, hostsFilePath, type KubeletPaths, podLogDirectory, volumeDirectory } from '../paths.ts';
 import { emptyDirectory } from '../pod-files/remove.ts';
-import { withLinkedLogs } from '../pod-logs.ts';
 import type { PodState } from '../pods/pod-state.ts';
 import { emptyDir } from '../volumes/empty-dir.ts';
 

@@ -6,7 +6,6 @@
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
@@ -18,6 +17,7 @@ import { sleepUnlessAborted, unlessAborted, withTimeout } from '../../lib/bounde
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
+import { isSuspectedDown } from '../../node-loss/rules/node-loss.ts';
 import { bootId } from './host-facts.ts';
 
 /** A start or a stop that is over by then sends nothing. */

@@ -1,13 +1,14 @@
 // Moves a node's traffic to the other nodes before its host powers off or reboots.
-import { isBeingReplaced } from '../../apimachinery/balsa/pod-replacement.ts';
+
 import { isNodeReady, isPodActive, isPodReady } from '../../apimachinery/conditions.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { requestReplacement } from '../../client/request-replacement.ts';
 import { sleepUnlessAborted, unlessAborted, withTimeout } from '../../lib/bounded-wait.ts';
 import { pollUntil, retry } from '../../lib/retry.ts';
+import { isBeingReplaced } from '../../node-loss/rules/pod-replacement.ts';
+import { requestReplacement } from '../../node-loss/rules/request-replacement.ts';
 import type { KubeletContext } from '../context.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
 import type { NodeHealth } from './node-health.ts';

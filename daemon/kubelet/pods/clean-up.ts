@@ -3,9 +3,9 @@ import { removeTree } from '../../host/files.ts';
 import { podDirectory } from '../../host/pod-directory.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletContext } from '../context.ts';
-import { keepFailedLogs } from '../kept-logs.ts';
+import { keepFailedLogs } from '../logs/kept-logs.ts';
+import { unlinkContainerLog } from '../logs/pod-logs.ts';
 import { podLogDirectory } from '../paths.ts';
-import { unlinkContainerLog } from '../pod-logs.ts';
 import type { PodRuntime, RuntimeContainer } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 

@@ -4,7 +4,6 @@
 // The pod's replacement starts meanwhile. So a pod is held only if the leader has found that it may run twice, which the
 // Service's slices tell, and only while another endpoint takes over its clients.
 import { readFile } from 'node:fs/promises';
-import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
 import { matchLabels } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
@@ -15,8 +14,9 @@ import { sleepUnlessAborted, within } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { inBackground } from '../../lib/uncaught-errors.ts';
+import { fastFailoverChoiceOf } from '../../node-loss/rules/fast-failover-annotation.ts';
 import { uidOf } from '../container/labels.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { isRunning } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 

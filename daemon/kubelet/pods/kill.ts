@@ -1,10 +1,10 @@
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { PodFreezes } from '../../local-path/node/index.ts';
+import type { PodFreezes } from '../../volumes/entries/node/index.ts';
 import { annotations } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { GracePeriod, graceSecondsOf } from './grace-period.ts';
 import { runHook } from './lifecycle-hooks.ts';
 import { isRunning, type PodRuntime, type RuntimeContainer, sandboxIps } from './pod-runtime.ts';

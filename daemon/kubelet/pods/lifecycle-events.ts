@@ -5,7 +5,7 @@ import { alignedDelayMs } from '../../lib/periodic.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import type { KubeletContext } from '../context.ts';
 import type { KubeletMetrics } from '../kubelet-metrics.ts';
-import type { Container, ContainerRuntime, PodSandbox } from '../runtime.ts';
+import type { Container, ContainerRuntime, PodSandbox } from '../runtime/runtime.ts';
 
 const relistMs = 1000;
 /** While the node has no pods, or the runtime's events show that nothing has changed. */

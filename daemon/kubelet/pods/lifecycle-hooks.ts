@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, HTTPGetAction, LifecycleHandler } from '../../apimachinery/types/core-v1.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { httpGet, outputOf } from '../probes/handlers.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { maxTimerMs } from './grace-period.ts';
 
 /** Hooks have no timeout of their own; this bounds an HTTP request that never gets an answer. */

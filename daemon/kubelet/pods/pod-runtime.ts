@@ -2,7 +2,7 @@ import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/ru
 import { labels } from '../../host/container-labels.ts';
 import { isRuntimeError } from '../../host/runtime-error.ts';
 import { annotations } from '../container/labels.ts';
-import type { ContainerRuntime, ContainerStatus, PodSandboxStatus } from '../runtime.ts';
+import type { ContainerRuntime, ContainerStatus, PodSandboxStatus } from '../runtime/runtime.ts';
 
 /** A container as the runtime has it, with the sandbox it is in. */
 export interface RuntimeContainer {

@@ -5,7 +5,7 @@ import type { Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
 import type { Inspected, Launch } from '../diagnosis/container-runs.ts';
 import type { LimitsState } from '../diagnosis/limits/review.ts';
 import { PodDiagnoses } from '../diagnosis/pod-diagnoses.ts';
-import type { Image } from '../runtime.ts';
+import type { Image } from '../runtime/runtime.ts';
 import type { StartFailure } from '../status/container-status.ts';
 import { RecurringCrashes } from '../status/recurring-crashes.ts';
 import type { MountedVolume } from '../volumes/plugin.ts';

@@ -9,7 +9,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { unlessAborted } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { retry } from '../../lib/retry.ts';
-import { connectRuntime } from '../cri.ts';
+import { connectRuntime } from '../runtime/cri.ts';
 import { isStatic } from '../static-pods/static-mark.ts';
 import { stopAllPods } from './stop-all-pods.ts';
 

@@ -4,7 +4,7 @@ import { ensurePodCgroup } from '../container/cgroups.ts';
 import { uidOf } from '../container/labels.ts';
 import { linuxResources, podLinuxResources } from '../container/resources.ts';
 import type { KubeletContext } from '../context.ts';
-import type { LinuxContainerResources } from '../runtime.ts';
+import type { LinuxContainerResources } from '../runtime/runtime.ts';
 import { restartsToResize } from './actions.ts';
 import { unappliedResizes } from './allocation.ts';
 import { isRunning } from './pod-runtime.ts';

@@ -4,7 +4,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { eventsToLog } from '../components/offline.ts';
 import { annotations } from '../container/labels.ts';
 import { createKubeletEvents } from '../events.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { GracePeriod } from './grace-period.ts';
 import { killPod } from './kill.ts';
 import { readPodRuntime } from './pod-runtime.ts';

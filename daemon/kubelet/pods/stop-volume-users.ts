@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { namesIn } from '../../host/files.ts';
 import { unmountBelow } from '../../host/mount-table.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { connectRuntime } from '../cri.ts';
 import { pluginName as csi, pluginsDirectory } from '../csi/volume-data.ts';
 import {
   type KubeletPaths,
@@ -12,6 +11,7 @@ import {
   volumeDevicesDirectory,
   volumeDirectory,
 } from '../paths.ts';
+import { connectRuntime } from '../runtime/cri.ts';
 import { nfs } from '../volumes/nfs.ts';
 import { stopAllPods } from './stop-all-pods.ts';
 

@@ -1,7 +1,7 @@
 import type { Container, Pod, SecurityContext } from '../../apimachinery/types/core-v1.ts';
 import type { KubeletContext } from '../context.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
-import { handlerHas, type RuntimeFeatures } from '../runtime-features.ts';
+import { handlerHas, type RuntimeFeatures } from '../runtime/runtime-features.ts';
 import { type Refusal, rejected } from './admission.ts';
 
 /** Refuses a pod whose containers would get the groups of the image's /etc/group although it forbids that. */

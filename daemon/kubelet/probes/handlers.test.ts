@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js';
 import t from 'tap';
 import { RuntimeError } from '../../host/runtime-error.ts';
-import { connectRuntime } from '../cri.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
+import { connectRuntime } from '../runtime/cri.ts';
 import { probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } from './handlers.ts';
 
 const container = { name: 'c', ports: [{ name: 'web', containerPort: 8080 }] };

@@ -12,7 +12,7 @@ import { runningTimeout } from '../../lib/running-timeout.ts';
 import { GrpcSession } from '../../transport/grpc/client.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { openRequest, targetOf } from '../../transport/http/client.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 
 export type ProbeFailure =
   | { readonly kind: 'unknown-port' | 'refused' | 'connection' | 'timeout' | 'protocol' | 'not-serving' | 'not-run' }

@@ -4,10 +4,10 @@ import type { CgroupHost } from '../../host/cgroup-names.ts';
 import { endsWithin } from '../../lib/bounded-wait.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { signalProcess, statOf } from '../../lib/processes.ts';
-import { openExecIds } from '../containerd-quirks.ts';
 import { ifNotFound } from '../images/containerd-client.ts';
-import type { ContainerRuntime } from '../runtime.ts';
-import { processesOf } from '../shims/container-processes.ts';
+import { openExecIds } from '../runtime/containerd/quirks.ts';
+import { processesOf } from '../runtime/containerd/shims/container-processes.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { connectUnary } from '../unary-client.ts';
 
 const checkIntervalMs = 500;

@@ -2,11 +2,11 @@ import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { PodFreezes } from '../../local-path/node/index.ts';
+import type { PodFreezes } from '../../volumes/entries/node/index.ts';
 import { uidOf } from '../container/labels.ts';
 import type { KubeletEvents } from '../events.ts';
 import { isRunning, type PodRuntime, sandboxIps } from '../pods/pod-runtime.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { ProbeWorker } from './probe-worker.ts';
 import type { ProbeKind, ProbeOutcome, ProbeResults } from './results.ts';
 

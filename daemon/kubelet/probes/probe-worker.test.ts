@@ -5,7 +5,7 @@ import type { AddressInfo, Server } from 'node:net';
 import t from 'tap';
 import type { Probe } from '../../apimachinery/types/core-v1.ts';
 import { eventually, until } from '../../lib/testing/eventually.ts';
-import { PodFreezes } from '../../local-path/node/reading/pod-freezes.ts';
+import { PodFreezes } from '../../volumes/backups/node/reading/pod-freezes.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { runHook } from '../pods/lifecycle-hooks.ts';
 import { probeGrpc, probeHttp, probeTcp } from './handlers.ts';

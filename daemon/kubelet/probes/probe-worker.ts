@@ -5,12 +5,12 @@ import { endsWithin, within } from '../../lib/bounded-wait.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
-import type { PodFreezes } from '../../local-path/node/index.ts';
+import type { PodFreezes } from '../../volumes/entries/node/index.ts';
 import { expandAll } from '../container/expansion.ts';
 import { diagnoseProbe, inspectProbeCommand } from '../diagnosis/probes.ts';
 import type { KubeletEvents } from '../events.ts';
 import { maxTimerMs } from '../pods/grace-period.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import {
   type Finding,
   failureOf,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { registryOf } from '../images/reference.ts';
-import type { RegistryAuth } from '../runtime.ts';
+import type { RegistryAuth } from '../runtime/runtime.ts';
 import { mirrorHostsOf, overridingFolders } from './containerd-registries.ts';
 import { hostsOf, registryNameOf } from './endpoint.ts';
 import { type Registries, readRegistriesFile } from './registries-file.ts';

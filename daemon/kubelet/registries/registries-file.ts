@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { lineOfField } from '../../apimachinery/source-lines.ts';
 import { InputError, readTextFile } from '../../apimachinery/text-file.ts';
 import { parseYamlDocuments } from '../../apimachinery/yaml-reader.ts';
-import type { RegistryAuth } from '../runtime.ts';
+import type { RegistryAuth } from '../runtime/runtime.ts';
 import { type Endpoint, parseEndpoint, registryNameOf, wildcard } from './endpoint.ts';
 import { type PrefixRewrite, prefixRewriteOf } from './prefix-rewrite.ts';
 

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
-import { findShippedCrun } from '../shipped-crun.ts';
+import { findShippedCrun } from '../runtime/containerd/shipped-crun.ts';
 
 const selinuxFs = '/sys/fs/selinux';
 

@@ -1,7 +1,7 @@
 import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { isRuntimeError } from '../../host/runtime-error.ts';
-import { readLogLines } from '../log-files.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import { readLogLines } from '../logs/log-files.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { type LogLine, parseLogLine } from './cri-log.ts';
 
 export interface LogOptions {

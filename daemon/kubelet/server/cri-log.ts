@@ -1,4 +1,4 @@
-import { readLogLines } from '../log-files.ts';
+import { readLogLines } from '../logs/log-files.ts';
 
 /** One line of a log file in the CRI format: `<RFC 3339 time> <stdout|stderr> <P|F> <text>`. */
 export interface LogLine {

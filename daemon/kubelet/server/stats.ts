@@ -3,7 +3,7 @@ import { ContainerState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import { labels } from '../../host/container-labels.ts';
 import type { KubeletContext } from '../context.ts';
-import type { ContainerStats } from '../runtime.ts';
+import type { ContainerStats } from '../runtime/runtime.ts';
 import type { DirectorySize, DirectorySizes } from './directory-sizes.ts';
 import { nodeUsage } from './node-usage.ts';
 import { withStorageAndNetwork } from './pod-stats.ts';

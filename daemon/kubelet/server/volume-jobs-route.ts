@@ -1,9 +1,14 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type Identity, isClusterAdministrator } from '../../apimachinery/identity.ts';
-import { type JobHost, type JobRunner, loadJobRunner } from '../../local-path/node/index.ts';
-import { type JobReply, type JobRequest, jobStreamProtocol, type StreamJobs } from '../../local-path/rules/job.ts';
 import { textChunks } from '../../transport/http/client.ts';
+import { type JobHost, type JobRunner, loadJobRunner } from '../../volumes/entries/node/index.ts';
+import {
+  type JobReply,
+  type JobRequest,
+  jobStreamProtocol,
+  type StreamJobs,
+} from '../../volumes/operations/rules/job.ts';
 import type { KubeletContext } from '../context.ts';
 import { urlOf } from './access.ts';
 import { HttpError } from './http-error.ts';

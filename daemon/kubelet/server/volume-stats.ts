@@ -1,7 +1,7 @@
 import { persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { within } from '../../lib/bounded-wait.ts';
-import type { LocalPathFigures } from '../../local-path/node/index.ts';
-import { isMissing, localPathOf, parseDirectoryName } from '../../local-path/rules/volume.ts';
+import { isMissing, localPathOf, parseDirectoryName } from '../../volumes/directories/rules/volume.ts';
+import type { LocalPathFigures } from '../../volumes/entries/node/index.ts';
 import type { KubeletContext } from '../context.ts';
 import type { VolumeUsage } from '../volumes/plugin.ts';
 

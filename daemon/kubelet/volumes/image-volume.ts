@@ -5,7 +5,7 @@ import { argv } from '../../lib/argv.ts';
 import { runProgram } from '../../lib/run-program.ts';
 import type { ContainerdStore } from '../images/containerd-store.ts';
 import type { ImageManager } from '../images/image-manager.ts';
-import type { ContainerRuntime } from '../runtime.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { mountSnapshot } from './mount-snapshot.ts';
 import type { VolumePlugin } from './plugin.ts';
 

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { localPathObject } from '../../local-path/rules/volume.ts';
+import { localPathObject } from '../../volumes/directories/rules/volume.ts';
 import { unmountedLocalVolume } from './local-volume.ts';
 
 const root = t.testdir();

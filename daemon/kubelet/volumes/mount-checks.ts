@@ -2,8 +2,8 @@ import { hasStarted } from '../../apimachinery/claim-users.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node, PersistentVolume, Pod } from '../../apimachinery/types/core-v1.ts';
 import { isolatedFiles, NotRespondingError } from '../../lib/isolated-files/isolated-files.ts';
-import { nodeMatchesVolume } from '../../local-path/rules/node-match.ts';
-import { localPathOf } from '../../local-path/rules/volume.ts';
+import { nodeMatchesVolume } from '../../volumes/directories/rules/node-match.ts';
+import { localPathOf } from '../../volumes/directories/rules/volume.ts';
 import type { ClaimedVolume } from './claimed-volume.ts';
 import { type MountedVolume, VolumeError, type VolumeRequest } from './plugin.ts';
 

@@ -4,8 +4,8 @@ import { removeTree } from '../../host/files.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { replaceFileAsync } from '../../lib/replace-file.ts';
 import type { ImageManager } from '../images/image-manager.ts';
-import type { ContainerRuntime } from '../runtime.ts';
-import { traitsOf } from '../runtime-traits.ts';
+import type { ContainerRuntime } from '../runtime/runtime.ts';
+import { traitsOf } from '../runtime/runtime-traits.ts';
 import type { VolumePlugin } from './plugin.ts';
 
 export interface RuntimeImageVolumeOptions {

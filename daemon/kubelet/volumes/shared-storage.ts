@@ -5,8 +5,6 @@
 //   may. Kubernetes starts no pod without its API.
 // - Every start of a container on a ReadWriteOnce claim, whose owner has asked for one writer.
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { fastFailoverChoiceOf } from '../../apimachinery/balsa/fast-failover-annotation.ts';
-import { isMarkedToRunTwice } from '../../apimachinery/balsa/may-run-twice-condition.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
@@ -19,7 +17,9 @@ import { within } from '../../lib/bounded-wait.ts';
 import { errorMessage, ifMissing } from '../../lib/errors.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { directoryOf } from '../../local-path/rules/volume.ts';
+import { fastFailoverChoiceOf } from '../../node-loss/rules/fast-failover-annotation.ts';
+import { isMarkedToRunTwice } from '../../node-loss/rules/may-run-twice-condition.ts';
+import { directoryOf } from '../../volumes/directories/rules/volume.ts';
 import { isStatic } from '../static-pods/static-mark.ts';
 import type { ClaimedVolume } from './claimed-volume.ts';
 

@@ -16,7 +16,7 @@ import type { FileSystems } from '../../host/file-systems.ts';
 import { trashSpace } from '../../host/trash-space.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { backingOf } from '../../local-path/node/index.ts';
+import { backingOf } from '../../volumes/entries/node/index.ts';
 import { uidOf } from '../container/labels.ts';
 import type { PodState } from '../pods/pod-state.ts';
 import type { MountedVolume, VolumeUsage } from './plugin.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { localPathObject } from '../../local-path/rules/volume.ts';
+import { localPathObject } from '../../volumes/directories/rules/volume.ts';
 import { volumesDirectory } from '../paths.ts';
 import { configMap } from './api-volumes.ts';
 import { hugePageSize } from './empty-dir.ts';

@@ -4,7 +4,7 @@ import type { PersistentVolume, Pod, Volume } from '../../apimachinery/types/cor
 import { errorMessage } from '../../lib/errors.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
 import { retry } from '../../lib/retry.ts';
-import type { LocalPathGuard } from '../../local-path/node/index.ts';
+import type { LocalPathGuard } from '../../volumes/entries/node/index.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import { uidOf } from '../container/labels.ts';
 import { type KubeletEvents, waitFor } from '../events.ts';

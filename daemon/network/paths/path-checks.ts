@@ -1,7 +1,7 @@
 import { isNodeReady } from '../../apimachinery/conditions.ts';
-import type { PodPath } from '../../client/reachability.ts';
 import { isIpv6 } from '../../lib/ip.ts';
 import { type Tunnel, tunnels } from '../../netlink/pod-tunnels.ts';
+import type { PodPath } from '../../node-loss/rules/reachability.ts';
 import { probePort } from '../../transport/tcp-probe.ts';
 import { type Peer, probeAddress, tunnelAddress } from './peers.ts';
 import type { SendProbe } from './probe.ts';

@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { Gauge } from 'prom-client';
-import { isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { PathJudge, PodPath, ReachabilityWatch } from '../../client/reachability.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { nodeMetrics } from '../../lib/metrics/metrics.ts';
 import { SyncLoop } from '../../lib/sync-loop.ts';
+import { isSuspectedDown } from '../../node-loss/rules/node-loss.ts';
+import type { PathJudge, PodPath, ReachabilityWatch } from '../../node-loss/rules/reachability.ts';
 import { DirectProbes } from './direct-probes.ts';
 import { findingsOn, type PathFindings, writeFindings } from './node-writer.ts';
 import { type CheckedPath, describeBrokenPaths, losesLargePackets, pathsToCheck, podPathsOf } from './path-checks.ts';

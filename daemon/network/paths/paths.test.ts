@@ -7,7 +7,7 @@ import { parsePrefix } from '../../lib/ip.ts';
 import { nodeMetrics } from '../../lib/metrics/metrics.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
-import { ReachabilityJudge } from '../../reachability/judge.ts';
+import { ReachabilityJudge } from '../../node-loss/reachability/judge.ts';
 import { DirectProbes } from './direct-probes.ts';
 import { findingsOn } from './node-writer.ts';
 import { losesLargePackets, pathsToCheck } from './path-checks.ts';

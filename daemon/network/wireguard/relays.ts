@@ -3,11 +3,11 @@
 
 import { isIPv4 } from 'node:net';
 import { relaysAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
-import { isSuspectedDown } from '../../apimachinery/balsa/node-loss.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import { externalIpsOf, internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { parsePrefix, prefixContains } from '../../lib/ip.ts';
+import { isSuspectedDown } from '../../node-loss/rules/node-loss.ts';
 import type { WireguardPeer } from './peers.ts';
 
 const maxRelays = 8;

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NamedText } from '../../../proto/generated/balsa/control/v1/support.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
-import { CheckpointFiles, hasCheckpoint } from '../../cluster/checkpoint/files.ts';
 import { formatValue, rowsWithTraits } from '../../config/cluster-settings.ts';
 import type { Config } from '../../config/options.ts';
+import { CheckpointFiles, hasCheckpoint } from '../../data-directory/checkpoint-files.ts';
 import { proxyVariables } from '../../transport/http/proxy-environment.ts';
 
 const maxFileBytes = 1 << 20;

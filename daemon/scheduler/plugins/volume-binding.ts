@@ -13,9 +13,9 @@ import {
   reservedVolume,
   selectedNode,
 } from '../../apimachinery/volume-match.ts';
-import { nodeMatchesVolume } from '../../local-path/rules/node-match.ts';
-import { blockingOperationOf, describeOperation } from '../../local-path/rules/operation.ts';
-import { nextNodeOf } from '../../local-path/rules/replication/placement.ts';
+import { nodeMatchesVolume } from '../../volumes/directories/rules/node-match.ts';
+import { blockingOperationOf, describeOperation } from '../../volumes/operations/rules/operation.ts';
+import { nextNodeOf } from '../../volumes/replication/rules/placement.ts';
 import type { NodeInfo } from '../node-info.ts';
 import {
   type Cycle,

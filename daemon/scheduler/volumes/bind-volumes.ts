@@ -5,7 +5,7 @@ import { boundByController, isBound, isReservedFor, selectedNode } from '../../a
 import type { InformerHandler } from '../../client/informer.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { nodeMatchesVolume } from '../../local-path/rules/node-match.ts';
+import { nodeMatchesVolume } from '../../volumes/directories/rules/node-match.ts';
 import type { Cycle, Reservation } from '../plugin.ts';
 import type { ClaimBinding } from './assumed-bindings.ts';
 

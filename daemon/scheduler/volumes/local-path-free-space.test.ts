@@ -12,10 +12,14 @@ import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
-import { freeSpaceAnnotation } from '../../local-path/rules/free-space.ts';
-import { volumeJobsAnnotation } from '../../local-path/rules/operation.ts';
-import { enforceSizeAnnotation } from '../../local-path/rules/size.ts';
-import { generationAnnotation, localPathObject, localPathRootAnnotation } from '../../local-path/rules/volume.ts';
+import { freeSpaceAnnotation } from '../../volumes/directories/rules/free-space.ts';
+import { enforceSizeAnnotation } from '../../volumes/directories/rules/size.ts';
+import {
+  generationAnnotation,
+  localPathObject,
+  localPathRootAnnotation,
+} from '../../volumes/directories/rules/volume.ts';
+import { volumeJobsAnnotation } from '../../volumes/operations/rules/operation.ts';
 import { startScheduler } from '../scheduler.ts';
 
 const logger = createLogger('test', 'silent');

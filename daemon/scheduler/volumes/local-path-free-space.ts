@@ -4,25 +4,25 @@ import { dirname, resolve } from 'node:path';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../apimachinery/volume-match.ts';
-import { type DiskFreeSpace, diskOf, disksOf, freeSpaceTolerance } from '../../local-path/rules/free-space.ts';
-import { imageBytesFor } from '../../local-path/rules/image-size.ts';
-import { runsVolumeJobs } from '../../local-path/rules/operation.ts';
-import {
-  classEnforcesSize,
-  replicatesVolumes,
-  whyClusterCannotReplicate,
-  whyNodeTakesNoCopy,
-} from '../../local-path/rules/replication/placement.ts';
-import { replicationOf } from '../../local-path/rules/replication/record.ts';
-import { whyNodeHoldsNoCopy } from '../../local-path/rules/replication/report.ts';
-import { bytesOf, enforcesSize, sizeOf } from '../../local-path/rules/size.ts';
+import { type DiskFreeSpace, diskOf, disksOf, freeSpaceTolerance } from '../../volumes/directories/rules/free-space.ts';
+import { imageBytesFor } from '../../volumes/directories/rules/image-size.ts';
+import { bytesOf, enforcesSize, sizeOf } from '../../volumes/directories/rules/size.ts';
 import {
   classDirectoryOf,
   generationOf,
   isLocalPathClass,
   localPathOf,
   localPathRootOf,
-} from '../../local-path/rules/volume.ts';
+} from '../../volumes/directories/rules/volume.ts';
+import { runsVolumeJobs } from '../../volumes/operations/rules/operation.ts';
+import {
+  classEnforcesSize,
+  replicatesVolumes,
+  whyClusterCannotReplicate,
+  whyNodeTakesNoCopy,
+} from '../../volumes/replication/rules/placement.ts';
+import { replicationOf } from '../../volumes/replication/rules/record.ts';
+import { whyNodeHoldsNoCopy } from '../../volumes/replication/rules/report.ts';
 import type { NodeInfo } from '../node-info.ts';
 import { type Cycle, type Rejection, rejection } from '../plugin.ts';
 

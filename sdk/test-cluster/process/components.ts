@@ -1,8 +1,5 @@
 import { writeFileSync } from 'node:fs';
 import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { RemovedNodes, removedNodesFile } from '../../../daemon/cluster/pki/removed-nodes.ts';
-import { ServerRotation } from '../../../daemon/cluster/pki/rotation.ts';
-import { NodeSettings } from '../../../daemon/cluster/settings/node-settings.ts';
 import type { Config } from '../../../daemon/config/config.ts';
 import { isDisabled } from '../../../daemon/config/parts.ts';
 import { assumeNoMounts } from '../../../daemon/host/mount-table.ts';
@@ -15,6 +12,9 @@ import { NodeState } from '../../../daemon/node/node-state.ts';
 import { OfflineMode } from '../../../daemon/node/offline.ts';
 import { adminKubeconfigPath, clientTlsOf, startApi } from '../../../daemon/node/server-api.ts';
 import { startPlugins } from '../../../daemon/node/server-plugins.ts';
+import { RemovedNodes, removedNodesFile } from '../../../daemon/pki/removed-nodes.ts';
+import { ServerRotation } from '../../../daemon/pki/rotation.ts';
+import { NodeSettings } from '../../../daemon/settings/node-settings.ts';
 import type { DialTcp } from '../../../daemon/transport/dial.ts';
 import type { ClusterAccess, StartRequest } from '../messages.ts';
 import { simulatedNetwork } from './network.ts';

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { caRows, type LeafRow, leafRows } from '../../../daemon/cluster/pki/layout.ts';
-import type { LivePki } from '../../../daemon/cluster/pki/live-pki.ts';
 import type { Config } from '../../../daemon/config/config.ts';
+import { caRows, type LeafRow, leafRows } from '../../../daemon/pki/layout.ts';
+import type { LivePki } from '../../../daemon/pki/live-pki.ts';
 import type { KeyPair } from '../../../daemon/transport/tls/certificate.ts';
 import { type Ca, createCa } from './certificate.ts';
 

@@ -9,7 +9,7 @@ import { uidOf } from '../../../daemon/kubelet/container/labels.ts';
 import { HollowRuntime } from '../../../daemon/kubelet/hollow/hollow-runtime.ts';
 import { withDefaultTag } from '../../../daemon/kubelet/images/reference.ts';
 import type { Machine } from '../../../daemon/kubelet/node/host-facts.ts';
-import type { ContainerConfig, ExecResult, PodSandboxConfig } from '../../../daemon/kubelet/runtime.ts';
+import type { ContainerConfig, ExecResult, PodSandboxConfig } from '../../../daemon/kubelet/runtime/runtime.ts';
 import type { NodeUsage } from '../../../daemon/kubelet/server/node-usage.ts';
 import type { Simulation } from '../../../daemon/kubelet/simulation.ts';
 import { nthAddress } from '../../../daemon/lib/ip.ts';

@@ -1,9 +1,9 @@
 // What one agent asks of the servers. agent.go plays this table, and check-agent.ts compares it with a real agent.
 import { networkViewType } from '../../../daemon/apimachinery/network-view/frames.ts';
 import { defaultPing, rarePing } from '../../../daemon/client/http2-liveness.ts';
-import { type AgentLeafName, agentLeafRows } from '../../../daemon/cluster/pki/layout.ts';
 import { renewalStepMs } from '../../../daemon/kubelet/node/node-lease.ts';
 import { natKeepaliveMs } from '../../../daemon/lib/tcp-keepalive.ts';
+import { type AgentLeafName, agentLeafRows } from '../../../daemon/pki/layout.ts';
 import * as bodies from './agent-bodies.ts';
 
 export interface AgentRequest {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Those of daemon/cluster/join/server-choice.ts.
+// Those of daemon/membership/join/server-choice.ts.
 const (
 	firstStatusWait = time.Second
 	holdBeforeMove  = 10 * time.Second

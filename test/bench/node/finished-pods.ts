@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { jobs, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
-import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
+import { connectRuntime } from '../../../daemon/kubelet/runtime/cri.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { removePods, startPods } from './pods.ts';
 

@@ -6,20 +6,20 @@ import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { defaultCniBinDir } from '../../../daemon/config/cni-bin-dir.ts';
 import { cgroupMount } from '../../../daemon/host/cgroup-names.ts';
 import {
-  hasCgroup2,
-  lacksCapSysResource,
-  renderContainerdConfig,
-  usesSystemdCgroups,
-} from '../../../daemon/kubelet/containerd-config.ts';
-import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
-import { chooseRuntimes } from '../../../daemon/kubelet/default-runtime.ts';
-import {
   imagesDirectory,
   importLocalImages,
   type LocalImage,
   localImages,
   pauseImage,
 } from '../../../daemon/kubelet/images/local-images.ts';
+import {
+  hasCgroup2,
+  lacksCapSysResource,
+  renderContainerdConfig,
+  usesSystemdCgroups,
+} from '../../../daemon/kubelet/runtime/containerd/config.ts';
+import { chooseRuntimes } from '../../../daemon/kubelet/runtime/containerd/default-runtime.ts';
+import { connectRuntime } from '../../../daemon/kubelet/runtime/cri.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { writeCniConfig } from '../../../daemon/network/cni-config.ts';
 import { otherRuntime } from '../../harness/other-runtime.ts';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { examineReplication } from '../../../ctl/doctor/replication-check.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import { deviceWith, reportedVolume } from '../../../daemon/local-path/rules/replication/testing/reported-volume.ts';
+import { deviceWith, reportedVolume } from '../../../daemon/volumes/replication/rules/testing/reported-volume.ts';
 import { startCluster } from '../../../dist/testing.js';
 import { runCommand } from '../../harness/commands.ts';
 import { builtPrograms } from '../../harness/test-node.ts';

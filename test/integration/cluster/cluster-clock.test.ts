@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { writePair } from '../../../daemon/cluster/pki/pki.ts';
+import { writePair } from '../../../daemon/pki/pki.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import {
   builtPrograms,

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { redateCertificates } from '../../../daemon/cluster/pki/testing/dates.ts';
+import { redateCertificates } from '../../../daemon/pki/testing/dates.ts';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { MovableClock } from './movable-clock.ts';
 

@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { openPki } from '../../../daemon/cluster/pki/live-pki.ts';
-import { loadOrCreatePki, type Pki, readPair } from '../../../daemon/cluster/pki/pki.ts';
-import { redateCertificates } from '../../../daemon/cluster/pki/testing/dates.ts';
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { openPki } from '../../../daemon/pki/live-pki.ts';
+import { loadOrCreatePki, type Pki, readPair } from '../../../daemon/pki/pki.ts';
+import { redateCertificates } from '../../../daemon/pki/testing/dates.ts';
 import { isValidAt } from '../../../daemon/transport/tls/bundle.ts';
 
 const dayMs = 86_400_000;

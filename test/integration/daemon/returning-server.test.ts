@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
-import { openCheckpoint } from '../../../daemon/cluster/checkpoint/checkpoint-client.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { openCheckpoint } from '../../../daemon/offline/checkpoint-client.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
 

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { defaultCniBinDir } from '../../../daemon/config/cni-bin-dir.ts';
-import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
+import { containerdStateDir } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { createDefaultNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { checkControlApiPage } from './control-api-page.ts';

@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
-import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
-import { findShippedCrun } from '../../../daemon/kubelet/shipped-crun.ts';
+import { containerdStateDir } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
+import { findShippedCrun } from '../../../daemon/kubelet/runtime/containerd/shipped-crun.ts';
 import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { lacksCapSysResource, usesSystemdCgroups } from '../../../daemon/kubelet/containerd-config.ts';
+import { lacksCapSysResource, usesSystemdCgroups } from '../../../daemon/kubelet/runtime/containerd/config.ts';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 

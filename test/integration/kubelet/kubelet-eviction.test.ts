@@ -3,7 +3,7 @@ import { statfsSync } from 'node:fs';
 import t from 'tap';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
+import { connectRuntime } from '../../../daemon/kubelet/runtime/cri.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { KubeletLab } from './kubelet-lab.ts';

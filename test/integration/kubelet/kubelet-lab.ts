@@ -6,13 +6,13 @@ import type { Duplex } from 'node:stream';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { events, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
-import { loadOrCreatePki, type Pki } from '../../../daemon/cluster/pki/pki.ts';
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { unmountBelow } from '../../../daemon/host/mount-table.ts';
-import { type Containerd, startContainerd } from '../../../daemon/kubelet/containerd.ts';
 import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import type { Kubelet } from '../../../daemon/kubelet/kubelet.ts';
+import { type Containerd, startContainerd } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { loadOrCreatePki, type Pki } from '../../../daemon/pki/pki.ts';
 import { dockerSocket, OtherRuntime, otherRuntime } from '../../harness/other-runtime.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { hasCgroup2, usesSystemdCgroups } from '../../../daemon/kubelet/containerd-config.ts';
+import { hasCgroup2, usesSystemdCgroups } from '../../../daemon/kubelet/runtime/containerd/config.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { otherRuntime } from '../../harness/other-runtime.ts';
 import { destroyCgroups, inCgroups, makeCgroups } from '../../harness/own-cgroups.ts';

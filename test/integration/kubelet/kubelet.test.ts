@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, pods, secrets } from '../../../daemon/apimachinery/types/resources.ts';
-import { connectRuntime } from '../../../daemon/kubelet/cri.ts';
+import { connectRuntime } from '../../../daemon/kubelet/runtime/cri.ts';
 import { runtimeName } from '../../harness/other-runtime.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { eventually } from '../../harness/test-node.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { isMountPoint, unmountBelow } from '../../../daemon/host/mount-table.ts';
-import { unpinSockets, whileSocketIsPinned } from '../../../daemon/kubelet/shims/pin-socket.ts';
+import { unpinSockets, whileSocketIsPinned } from '../../../daemon/kubelet/runtime/containerd/shims/pin-socket.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();

@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
-import { findStrayShims } from '../../../daemon/kubelet/stray-shims.ts';
+import { containerdStateDir } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
+import { findStrayShims } from '../../../daemon/kubelet/runtime/containerd/shims/stray-shims.ts';
 import { isRunning, killProcesses } from '../../../daemon/lib/processes.ts';
 import { leaveHybridCgroups } from '../../harness/hybrid-cgroups.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';

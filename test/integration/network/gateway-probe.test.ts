@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import t from 'tap';
-import { gatewayProbe } from '../../../daemon/reachability/gateway-probe.ts';
+import { gatewayProbe } from '../../../daemon/node-loss/reachability/gateway-probe.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { Lab, nodeIp, run } from './lab/lab.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { DiskReserve } from '../../../daemon/host/disk-reserve.ts';
 import { slowness, soon } from '../../../daemon/lib/testing/eventually.ts';
-import { reserveIn } from '../../../daemon/local-path/node/copy/free-space.ts';
+import { reserveIn } from '../../../daemon/volumes/operations/node/copy/free-space.ts';
 import { sh } from '../../harness/commands.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { mountFileSystem } from '../../harness/volumes.ts';

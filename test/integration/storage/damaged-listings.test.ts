@@ -5,11 +5,11 @@ import t, { type Test } from 'tap';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { systemClock } from '../../../daemon/lib/clock.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { createPruner } from '../../../daemon/local-path/leader/backups/prune.ts';
-import { listBackups, readListing, shortId, tagFlags } from '../../../daemon/restic/backups.ts';
-import { whyFilesAreMissing } from '../../../daemon/restic/missing-files.ts';
-import { runRestic } from '../../../daemon/restic/run-restic.ts';
-import { copyBackup, repositoryIn } from '../../../daemon/restic/volume-repositories.ts';
+import { createPruner } from '../../../daemon/volumes/backups/leader/prune.ts';
+import { listBackups, readListing, shortId, tagFlags } from '../../../daemon/volumes/backups/restic/backups.ts';
+import { whyFilesAreMissing } from '../../../daemon/volumes/backups/restic/missing-files.ts';
+import { runRestic } from '../../../daemon/volumes/backups/restic/run-restic.ts';
+import { copyBackup, repositoryIn } from '../../../daemon/volumes/backups/restic/volume-repositories.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 
 t.setTimeout(300_000);

@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import t from 'tap';
-import { guardPort, releasePort } from '../../../daemon/local-path/node/drbd/firewall.ts';
 import { probeTcp } from '../../../daemon/transport/tcp-probe.ts';
+import { guardPort, releasePort } from '../../../daemon/volumes/replication/node/drbd/firewall.ts';
 import { runCommand, sh } from '../../harness/commands.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 

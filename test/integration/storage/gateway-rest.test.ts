@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
 import t, { type Test } from 'tap';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import { runRestic } from '../../../daemon/restic/run-restic.ts';
-import { agentOf, idOf } from '../../../daemon/restic/testing/test-gateway.ts';
+import { runRestic } from '../../../daemon/volumes/backups/restic/run-restic.ts';
+import { agentOf, idOf } from '../../../daemon/volumes/backups/restic/testing/test-gateway.ts';
 import { answer, type Call, type Files, listen, namesBelow, serveRest } from './backup-servers.ts';
 
 t.setTimeout(600_000);

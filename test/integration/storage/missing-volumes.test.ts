@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync,
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { eventuallyMatches, eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
-import { mountImageOf } from '../../../daemon/local-path/node/disk/image.ts';
+import { mountImageOf } from '../../../daemon/volumes/directories/node/image.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { localPathClass } from '../../harness/volumes.ts';
 

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import t from 'tap';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
-import { rememberedBackupsFile } from '../../../daemon/local-path/node/disk/identity.ts';
-import { listBackups } from '../../../daemon/restic/backups.ts';
+import { listBackups } from '../../../daemon/volumes/backups/restic/backups.ts';
+import { rememberedBackupsFile } from '../../../daemon/volumes/directories/node/identity.ts';
 import { killProcesses, runCommand } from '../../harness/commands.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNodes, eventually, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';

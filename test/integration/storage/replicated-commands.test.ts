@@ -1,16 +1,16 @@
 // balsactl's commands for replicated volumes, against a real server. The test plays the two nodes, so it needs no DRBD.
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
-import { volumeJobsAnnotation } from '../../../daemon/local-path/rules/operation.ts';
+import { localPathObject, localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
+import { volumeJobsAnnotation } from '../../../daemon/volumes/operations/rules/operation.ts';
 import {
   type Replication,
   replicationAnnotation,
   replicationOf,
   withReplication,
-} from '../../../daemon/local-path/rules/replication/record.ts';
-import { copyReportPrefix, drbdAnnotation } from '../../../daemon/local-path/rules/replication/report.ts';
-import { afterTransition, type NodeTransitionName } from '../../../daemon/local-path/rules/replication/transitions.ts';
-import { localPathObject, localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+} from '../../../daemon/volumes/replication/rules/record.ts';
+import { copyReportPrefix, drbdAnnotation } from '../../../daemon/volumes/replication/rules/report.ts';
+import { afterTransition, type NodeTransitionName } from '../../../daemon/volumes/replication/rules/transitions.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();

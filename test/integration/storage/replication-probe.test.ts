@@ -1,9 +1,9 @@
 // A real leader checks a standby's report by its own probe. The two nodes are only objects, so no DRBD is needed.
 import t from 'tap';
-import { storageNode } from '../../../daemon/local-path/leader/replication/testing/replicating-cluster.ts';
-import { type Copy, replicationOf, withReplication } from '../../../daemon/local-path/rules/replication/record.ts';
-import { copyReportPrefix } from '../../../daemon/local-path/rules/replication/report.ts';
-import { localPathObject } from '../../../daemon/local-path/rules/volume.ts';
+import { localPathObject } from '../../../daemon/volumes/directories/rules/volume.ts';
+import { storageNode } from '../../../daemon/volumes/replication/leader/testing/replicating-cluster.ts';
+import { type Copy, replicationOf, withReplication } from '../../../daemon/volumes/replication/rules/record.ts';
+import { copyReportPrefix } from '../../../daemon/volumes/replication/rules/report.ts';
 import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();

@@ -16,8 +16,8 @@ import { removeTree } from '../../../daemon/host/files.ts';
 import { isMountPoint, unmountBelow } from '../../../daemon/host/mount-table.ts';
 import { pinSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
 import { localVolume } from '../../../daemon/kubelet/volumes/local-volume.ts';
-import { inspectVolume, writeIdentity } from '../../../daemon/local-path/node/disk/identity.ts';
-import { planVolumes } from '../../../daemon/local-path/node/disk/uninstall.ts';
+import { inspectVolume, writeIdentity } from '../../../daemon/volumes/directories/node/identity.ts';
+import { planVolumes } from '../../../daemon/volumes/directories/node/uninstall.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 
 function sandbox(t: Test) {

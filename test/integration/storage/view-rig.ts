@@ -9,8 +9,8 @@ import { labels } from '../../../daemon/host/container-labels.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import { PodFreezes } from '../../../daemon/local-path/node/reading/pod-freezes.ts';
-import { type ReadOnlyMount, withReadOnlyMount } from '../../../daemon/local-path/node/reading/read-volume.ts';
+import { PodFreezes } from '../../../daemon/volumes/backups/node/reading/pod-freezes.ts';
+import { type ReadOnlyMount, withReadOnlyMount } from '../../../daemon/volumes/backups/node/reading/read-volume.ts';
 
 type Test = { teardown(handler: () => unknown): void };
 

@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { readPair } from '../../../daemon/cluster/pki/pki.ts';
+import { readPair } from '../../../daemon/pki/pki.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { createRepository } from '../../harness/restic-repository.ts';

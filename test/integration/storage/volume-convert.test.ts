@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { backingOf } from '../../../daemon/local-path/node/disk/backing.ts';
+import { backingOf } from '../../../daemon/volumes/directories/node/backing.ts';
 import { sh } from '../../harness/commands.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';

@@ -6,12 +6,12 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { Interrupted } from '../../../daemon/local-path/node/copy/copy-program.ts';
-import { commonOptions, receivePass } from '../../../daemon/local-path/node/copy/receiver.ts';
-import { sendPass, serverOptionsOf } from '../../../daemon/local-path/node/copy/sender.ts';
-import { holeBytesIn } from '../../../daemon/local-path/node/copy/source-facts.ts';
-import { wrapperFor } from '../../../daemon/local-path/node/reading/private-mount.ts';
-import type { CopyPass } from '../../../daemon/local-path/rules/copy-pass.ts';
+import { wrapperFor } from '../../../daemon/volumes/backups/node/reading/private-mount.ts';
+import { Interrupted } from '../../../daemon/volumes/operations/node/copy/copy-program.ts';
+import { commonOptions, receivePass } from '../../../daemon/volumes/operations/node/copy/receiver.ts';
+import { sendPass, serverOptionsOf } from '../../../daemon/volumes/operations/node/copy/sender.ts';
+import { holeBytesIn } from '../../../daemon/volumes/operations/node/copy/source-facts.ts';
+import type { CopyPass } from '../../../daemon/volumes/operations/rules/copy-pass.ts';
 import { manifestOf, writeOddFiles } from '../../harness/volumes.ts';
 
 t.setTimeout(300_000);

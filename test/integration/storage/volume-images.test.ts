@@ -10,14 +10,14 @@ import {
   makeDirectory,
   removeDirectory,
   renameDirectory,
-} from '../../../daemon/local-path/node/disk/backing.ts';
-import { imageOf, linkNewImage, mountImageOf, unmountImages } from '../../../daemon/local-path/node/disk/image.ts';
-import { leftoverDirectories } from '../../../daemon/local-path/node/disk/leftovers.ts';
-import { openStaging } from '../../../daemon/local-path/node/jobs/staging.ts';
-import { freeSpaceAnnotation } from '../../../daemon/local-path/rules/free-space.ts';
-import { operationAnnotation } from '../../../daemon/local-path/rules/operation.ts';
-import { grownAnnotation, sizeOf } from '../../../daemon/local-path/rules/size.ts';
-import { makeRequestAnnotation } from '../../../daemon/local-path/rules/volume.ts';
+} from '../../../daemon/volumes/directories/node/backing.ts';
+import { imageOf, linkNewImage, mountImageOf, unmountImages } from '../../../daemon/volumes/directories/node/image.ts';
+import { leftoverDirectories } from '../../../daemon/volumes/directories/node/leftovers.ts';
+import { freeSpaceAnnotation } from '../../../daemon/volumes/directories/rules/free-space.ts';
+import { grownAnnotation, sizeOf } from '../../../daemon/volumes/directories/rules/size.ts';
+import { makeRequestAnnotation } from '../../../daemon/volumes/directories/rules/volume.ts';
+import { openStaging } from '../../../daemon/volumes/operations/node/staging.ts';
+import { operationAnnotation } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { fill, MiB, sh, sizedVolumes } from '../../harness/sized-volumes.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 import { mountFileSystem } from '../../harness/volumes.ts';

@@ -8,11 +8,11 @@ import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { DiskReserve } from '../../../daemon/host/disk-reserve.ts';
 import { systemClock as clock } from '../../../daemon/lib/clock.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { resticActions } from '../../../daemon/local-path/leader/backups/repository-actions.ts';
-import { backUpDirectory } from '../../../daemon/restic/back-up.ts';
-import { listBackups } from '../../../daemon/restic/backups.ts';
-import { runRestic } from '../../../daemon/restic/run-restic.ts';
-import { addEntry, repositoryIn } from '../../../daemon/restic/volume-repositories.ts';
+import { resticActions } from '../../../daemon/volumes/backups/leader/repository-actions.ts';
+import { backUpDirectory } from '../../../daemon/volumes/backups/restic/back-up.ts';
+import { listBackups } from '../../../daemon/volumes/backups/restic/backups.ts';
+import { runRestic } from '../../../daemon/volumes/backups/restic/run-restic.ts';
+import { addEntry, repositoryIn } from '../../../daemon/volumes/backups/restic/volume-repositories.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 
 t.setTimeout(300_000);

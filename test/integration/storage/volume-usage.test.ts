@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { disksOf, freeBytesOf } from '../../../daemon/local-path/rules/free-space.ts';
+import { disksOf, freeBytesOf } from '../../../daemon/volumes/directories/rules/free-space.ts';
 import { createTestNodes, eventually, requireRoot } from '../../harness/test-node.ts';
 import {
   claim,

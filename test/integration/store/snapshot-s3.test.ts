@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { scheduledPath, snapshotsIn } from '../../../daemon/cluster/backup/snapshot-directory.ts';
+import { scheduledPath, snapshotsIn } from '../../../daemon/snapshots/snapshot-directory.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 

@@ -10,14 +10,14 @@ import { imageRelayPath } from '../../../daemon/apimachinery/balsa/image-sharing
 import { mirrorAnnotation } from '../../../daemon/apimachinery/mirror-pod.ts';
 import { pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient } from '../../../daemon/client/https-client.ts';
-import { loadOrCreatePki, readCa, readPair } from '../../../daemon/cluster/pki/pki.ts';
-import { removedNodesFile, revokeCertificatesOf } from '../../../daemon/cluster/pki/removed-nodes.ts';
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
-import { gatewayPath } from '../../../daemon/restic/job-messages.ts';
+import { loadOrCreatePki, readCa, readPair } from '../../../daemon/pki/pki.ts';
+import { removedNodesFile, revokeCertificatesOf } from '../../../daemon/pki/removed-nodes.ts';
 import { requestText } from '../../../daemon/transport/http/client.ts';
 import { tunnelAlpn } from '../../../daemon/transport/tunnel/tunnel.ts';
+import { gatewayPath } from '../../../daemon/volumes/backups/restic/job-messages.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { type Credential, createCredentials, serverName } from './credentials.ts';
 import { methodRows } from './method-table.ts';

@@ -6,8 +6,8 @@ import {
   serviceaccounts,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
-import { requestCertificates, signCertificates } from '../../../daemon/cluster/join/agent-certificates.ts';
-import { readPair } from '../../../daemon/cluster/pki/pki.ts';
+import { requestCertificates, signCertificates } from '../../../daemon/membership/join/agent-certificates.ts';
+import { readPair } from '../../../daemon/pki/pki.ts';
 import { createCa, issue, type KeyPair } from '../../../daemon/transport/tls/certificate.ts';
 
 export const serverName = 'server';

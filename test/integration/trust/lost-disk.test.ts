@@ -7,10 +7,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { decodeJwt, SignJWT } from 'jose';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
-import { sharedKeys } from '../../../daemon/cluster/backup/label.ts';
-import { readTokenFile } from '../../../daemon/cluster/join/token-file.ts';
-import { readPair, writePair } from '../../../daemon/cluster/pki/pki.ts';
-import { readKeyFile } from '../../../daemon/cluster/secrets-encryption/key-file.ts';
+import { readTokenFile } from '../../../daemon/membership/join/token-file.ts';
+import { readPair, writePair } from '../../../daemon/pki/pki.ts';
+import { readKeyFile } from '../../../daemon/secrets-encryption/key-file.ts';
+import { sharedKeys } from '../../../daemon/snapshots/label.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 

@@ -1,8 +1,8 @@
 // Who may call each method of the control and join ports. credentials.test.ts tries every credential on every row,
 // and fails for a method in proto/balsa/control/ or proto/balsa/join/ that has no row.
 
-import { proveHolder } from '../../../daemon/cluster/join/agent-certificates.ts';
 import { version } from '../../../daemon/lib/version.ts';
+import { proveHolder } from '../../../daemon/membership/join/agent-certificates.ts';
 import { agentName, type Credential, type CredentialKind, serverName } from './credentials.ts';
 
 export interface MethodRow {
@@ -33,9 +33,9 @@ const signed = ({ pair }: Credential, text = ''): object =>
   pair === undefined ? {} : { certificate: pair.cert, signature: proveHolder(text, pair.key) };
 
 export const methodRows: readonly MethodRow[] = [
-  // Only a proof for the caller's own TLS session: see daemon/cluster/join/join-secrets.test.ts.
+  // Only a proof for the caller's own TLS session: see daemon/membership/join/join-secrets.test.ts.
   { method: 'Join/ProveSecret', admits: [], request: ({ token = '' }: Credential) => ({ proof: Buffer.from(token) }) },
-  // Only the id of a replaced store, whoever names it: see daemon/cluster/join/replaced-store.test.ts.
+  // Only the id of a replaced store, whoever names it: see daemon/membership/join/replaced-store.test.ts.
   { method: 'Join/CheckReplaced', admits: [], request: { clusterId: 1n } },
   { method: 'Join/JoinAgent', admits: ['agent token', 'server token'], request: joining() },
   { method: 'Join/JoinServer', admits: ['server token'], request: joining({ usesExternalEtcd: true }) },

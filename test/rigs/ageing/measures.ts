@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
+import { containerdStateDir } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { unlessGone } from '../../harness/files.ts';
 import { type Cluster, type Host, historyMaxBytes } from './cluster.ts';

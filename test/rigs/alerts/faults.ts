@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { renameSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { reportedVolume } from '../../../daemon/local-path/rules/replication/testing/reported-volume.ts';
+import { reportedVolume } from '../../../daemon/volumes/replication/rules/testing/reported-volume.ts';
 import { eventually, type Teardown, type TestNode } from '../../harness/test-node.ts';
 import { volumeOf } from '../../harness/volumes.ts';
 import { type Cluster, joinNode, maxStoredBytes, writeKeys } from './cluster.ts';

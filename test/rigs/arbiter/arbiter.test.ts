@@ -1,5 +1,5 @@
 import t from 'tap';
-import { nextStep } from '../../../daemon/local-path/rules/replication/arbiter.ts';
+import { nextStep } from '../../../daemon/volumes/replication/rules/arbiter.ts';
 import { explore } from './explore.ts';
 import { variants } from './variants.ts';
 

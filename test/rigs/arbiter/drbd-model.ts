@@ -1,10 +1,6 @@
 // Two DRBD 8.4 devices with protocol C and the fencing policy resource-and-stonith, after the kernel's drbd_state.c and
 // drbd_receiver.c. Each function changes the pair in place.
-import {
-  type DeviceState,
-  type DiskState,
-  hasPeer,
-} from '../../../daemon/local-path/rules/replication/device-state.ts';
+import { type DeviceState, type DiskState, hasPeer } from '../../../daemon/volumes/replication/rules/device-state.ts';
 
 export type Side = 0 | 1;
 export const sides: readonly Side[] = [0, 1];

@@ -1,5 +1,5 @@
 // Visits every state that a replicated volume can reach, and checks the invariants in each.
-import { isDisputed } from '../../../daemon/local-path/rules/replication/transitions.ts';
+import { isDisputed } from '../../../daemon/volumes/replication/rules/transitions.ts';
 import { disksWrittenBy, sides } from './drbd-model.ts';
 import { type Arbiter, after, keyOf, type Move, movesFrom, newWorld, type World } from './world.ts';
 

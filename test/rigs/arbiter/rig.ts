@@ -3,7 +3,7 @@
 // within a step, a write that outlives its sender, any request of a leader, a snapshot, and its restore.
 //
 // The model has two machines, and trusts DRBD's comparison of generations.
-import { nextStep } from '../../../daemon/local-path/rules/replication/arbiter.ts';
+import { nextStep } from '../../../daemon/volumes/replication/rules/arbiter.ts';
 import { choose, finish, log, optionsOf } from '../program.ts';
 import { explore } from './explore.ts';
 import { variants } from './variants.ts';

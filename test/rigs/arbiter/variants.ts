@@ -1,5 +1,5 @@
 // Arbiters with one rule taken out. The check must fail on each.
-import { nextStep } from '../../../daemon/local-path/rules/replication/arbiter.ts';
+import { nextStep } from '../../../daemon/volumes/replication/rules/arbiter.ts';
 import type { Arbiter } from './world.ts';
 
 export const variants = {

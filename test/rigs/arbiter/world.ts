@@ -1,8 +1,8 @@
 // The store, two daemons and their DRBD devices, and everything that can happen to them next.
-import type { DeviceStep, nextStep, Step } from '../../../daemon/local-path/rules/replication/arbiter.ts';
-import { hasPeer } from '../../../daemon/local-path/rules/replication/device-state.ts';
-import { copyOn, type Replication, seededAt } from '../../../daemon/local-path/rules/replication/record.ts';
-import { afterStoreRestore, withNewCopy } from '../../../daemon/local-path/rules/replication/transitions.ts';
+import type { DeviceStep, nextStep, Step } from '../../../daemon/volumes/replication/rules/arbiter.ts';
+import { hasPeer } from '../../../daemon/volumes/replication/rules/device-state.ts';
+import { copyOn, type Replication, seededAt } from '../../../daemon/volumes/replication/rules/record.ts';
+import { afterStoreRestore, withNewCopy } from '../../../daemon/volumes/replication/rules/transitions.ts';
 import * as drbd from './drbd-model.ts';
 import { otherSide, type Side, sides } from './drbd-model.ts';
 

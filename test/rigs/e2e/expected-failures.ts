@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { lacksCapSysResource } from '../../../daemon/kubelet/containerd-config.ts';
+import { lacksCapSysResource } from '../../../daemon/kubelet/runtime/containerd/config.ts';
 
 /** A test of the suite that must fail. One that passes fails the run, so that this table stays true. */
 export type ExpectedFailure = { readonly test: RegExp; readonly parts?: RegExp } & (

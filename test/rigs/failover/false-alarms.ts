@@ -2,10 +2,10 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism, loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isBeingReplaced } from '../../../daemon/apimachinery/balsa/pod-replacement.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
+import { isBeingReplaced } from '../../../daemon/node-loss/rules/pod-replacement.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import { previousRelease, programsOf } from '../../stacks/release.ts';

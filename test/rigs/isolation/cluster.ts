@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readPair } from '../../../daemon/cluster/pki/pki.ts';
+import { readPair } from '../../../daemon/pki/pki.ts';
 import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 import { isOnOwnHost } from '../../harness/own-host.ts';

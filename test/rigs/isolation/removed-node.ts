@@ -1,6 +1,6 @@
 // An agent that has joined and was removed, and whose certificates somebody has kept.
 import { join } from 'node:path';
-import { readPair } from '../../../daemon/cluster/pki/pki.ts';
+import { readPair } from '../../../daemon/pki/pki.ts';
 import type { KeyPair } from '../../../daemon/transport/tls/certificate.ts';
 import { type Cluster, joinAndStop } from './cluster.ts';
 import { credentialsIn, readDataDirectory } from './thief.ts';

@@ -1,6 +1,6 @@
 // The users who administer one namespace each, under a Pod Security level.
 import { join } from 'node:path';
-import { readPair } from '../../../daemon/cluster/pki/pki.ts';
+import { readPair } from '../../../daemon/pki/pki.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
 import { eventually } from '../../harness/test-node.ts';
 import type { Caller } from './caller.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerdStateDir } from '../../../daemon/kubelet/containerd.ts';
+import { containerdStateDir } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
 import { previousRelease, programsOf } from '../../stacks/release.ts';
 import type { Random } from '../simulation/random.ts';
 import { currentPrograms, demoImage, importedImage, type PowerCutSite, pulledImage, timeoutMs } from './site.ts';

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
-import { type Replication, replicationOf } from '../../../daemon/local-path/rules/replication/record.ts';
+import { type Replication, replicationOf } from '../../../daemon/volumes/replication/rules/record.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import type { StorageMachine } from '../../harness/machines/storage-machine.ts';
 import { clientCommand, psqlFlags, runClient, sql } from '../../harness/postgres/programs.ts';

@@ -1,6 +1,6 @@
 // What must hold once every fault has ended.
-import { operationOf } from '../../../daemon/local-path/rules/operation.ts';
-import { peerOf, type Replication, replicationOf } from '../../../daemon/local-path/rules/replication/record.ts';
+import { operationOf } from '../../../daemon/volumes/operations/rules/operation.ts';
+import { peerOf, type Replication, replicationOf } from '../../../daemon/volumes/replication/rules/record.ts';
 import { volumesDirectory } from '../../harness/machines/storage-machine.ts';
 import type { Cast } from './faults.ts';
 import { SafetyViolation } from './history.ts';

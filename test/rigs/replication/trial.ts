@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import { operationOf } from '../../../daemon/local-path/rules/operation.ts';
-import { isReplicated, replicationOf } from '../../../daemon/local-path/rules/replication/record.ts';
+import { operationOf } from '../../../daemon/volumes/operations/rules/operation.ts';
+import { isReplicated, replicationOf } from '../../../daemon/volumes/replication/rules/record.ts';
 import { sql } from '../../harness/postgres/programs.ts';
 import { limitBandwidth } from '../failover/network-faults.ts';
 import { Random } from '../simulation/random.ts';

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasCgroup2 } from '../../../daemon/kubelet/containerd-config.ts';
+import { hasCgroup2 } from '../../../daemon/kubelet/runtime/containerd/config.ts';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { runTestProcess } from '../../../scripts/test/test-process.ts';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
-import { type Outcome, operationOf, outcomesOf } from '../../../daemon/local-path/rules/operation.ts';
+import { type Outcome, operationOf, outcomesOf } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { postgresObjects } from '../../harness/postgres/manifests.ts';
 import { clientCommand, type PostgresAddress, psqlFlags, runClient } from '../../harness/postgres/programs.ts';
 import type { Backup } from './backups.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { statfsSync } from 'node:fs';
 import { persistentvolumeclaims } from '../../../daemon/apimachinery/types/resources.ts';
-import { fileBackedAnnotation, isConverted } from '../../../daemon/local-path/rules/conversion.ts';
-import { bytesOf, enforcesSize } from '../../../daemon/local-path/rules/size.ts';
-import { stepsOf } from '../../../daemon/local-path/rules/step-table.ts';
-import { localPathOf } from '../../../daemon/local-path/rules/volume.ts';
+import { bytesOf, enforcesSize } from '../../../daemon/volumes/directories/rules/size.ts';
+import { localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
+import { fileBackedAnnotation, isConverted } from '../../../daemon/volumes/operations/rules/conversion.ts';
+import { stepsOf } from '../../../daemon/volumes/operations/rules/step-table.ts';
 import type { CommandResult } from '../../harness/test-node.ts';
 import { restoreAsPrinted } from '../backups/printed-commands.ts';
 import type { Random } from '../simulation/random.ts';

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
-import { folderOf, nodePasswordOf } from '../../../daemon/restic/volume-repositories.ts';
+import { folderOf, nodePasswordOf } from '../../../daemon/volumes/backups/restic/volume-repositories.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { Disk } from '../../harness/disk.ts';

@@ -1,6 +1,6 @@
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { operationOf } from '../../../daemon/local-path/rules/operation.ts';
-import { bytesOf, grownAnnotation, growRequestAnnotation } from '../../../daemon/local-path/rules/size.ts';
+import { bytesOf, grownAnnotation, growRequestAnnotation } from '../../../daemon/volumes/directories/rules/size.ts';
+import { operationOf } from '../../../daemon/volumes/operations/rules/operation.ts';
 
 /** What a write does: the step that it ends and the one that it begins, each as `<type>/<step>`. */
 export interface Transition {

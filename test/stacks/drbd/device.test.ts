@@ -2,8 +2,8 @@
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import { formatImage } from '../../../daemon/local-path/node/disk/xfs-image.ts';
-import type { DeviceState } from '../../../daemon/local-path/rules/replication/device-state.ts';
+import { formatImage } from '../../../daemon/volumes/directories/node/xfs-image.ts';
+import type { DeviceState } from '../../../daemon/volumes/replication/rules/device-state.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import { UmlMachine } from '../../harness/machines/uml-machine.ts';
 import { Switch } from '../../harness/namespace.ts';

@@ -5,12 +5,12 @@ import { createInterface } from 'node:readline';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import type { Logger } from '../../../daemon/lib/logger.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
-import { DrbdDevice } from '../../../daemon/local-path/node/drbd/device.ts';
-import { firewallTable } from '../../../daemon/local-path/node/drbd/firewall.ts';
-import { whyHostHoldsNoCopy } from '../../../daemon/local-path/node/drbd/module.ts';
-import { listCopies } from '../../../daemon/local-path/node/drbd/status.ts';
-import { watchDevices } from '../../../daemon/local-path/node/drbd/watch.ts';
 import { loadNetlink } from '../../../daemon/netlink/netlink.ts';
+import { DrbdDevice } from '../../../daemon/volumes/replication/node/drbd/device.ts';
+import { firewallTable } from '../../../daemon/volumes/replication/node/drbd/firewall.ts';
+import { whyHostHoldsNoCopy } from '../../../daemon/volumes/replication/node/drbd/module.ts';
+import { listCopies } from '../../../daemon/volumes/replication/node/drbd/status.ts';
+import { watchDevices } from '../../../daemon/volumes/replication/node/drbd/watch.ts';
 
 const changed = new Set<string>();
 let lastWrite = 'none';

@@ -1,7 +1,7 @@
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import { dns1123Label, dns1123Subdomain } from '../../../apimachinery/name-syntax.ts';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
-import { relocated } from '../../../local-path/rules/operation.ts';
+import { relocated } from '../../../volumes/operations/rules/operation.ts';
 import {
   type Errors,
   forbidden,

@@ -1,8 +1,8 @@
-import { fastFailoverAnnotation } from '../../../apimachinery/balsa/fast-failover-annotation.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import { dns1123Label } from '../../../apimachinery/name-syntax.ts';
 import type { Affinity, Container, Pod, PodSpec, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
 import type { LabelSelector, ObjectMeta } from '../../../apimachinery/types/meta-v1.ts';
+import { fastFailoverAnnotation } from '../../../node-loss/rules/fast-failover-annotation.ts';
 import { appArmorPrefix, appArmorWarning, profileOfAnnotation } from '../../resources/app-armor.ts';
 import { warnOfAddress } from '../address-warnings.ts';
 import { repeatedAt } from '../field-error.ts';

@@ -10,7 +10,7 @@ import type {
   VolumeAttachment,
   VolumeAttributesClass,
 } from '../../../apimachinery/types/storage-v1.ts';
-import { isLocalPathClass } from '../../../local-path/rules/volume.ts';
+import { isLocalPathClass } from '../../../volumes/directories/rules/volume.ts';
 import { validateNonNegativeQuantity } from '../core/resources.ts';
 import { validateDriverName } from '../core/volumes.ts';
 import {

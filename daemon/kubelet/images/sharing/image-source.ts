@@ -1,6 +1,6 @@
 // The sending side: what this node tells a server about an image, and the blobs that it hands out.
 import type { ImageOffer } from '../../../apimachinery/balsa/image-sharing.ts';
-import type { ContainerRuntime } from '../../runtime.ts';
+import type { ContainerRuntime } from '../../runtime/runtime.ts';
 import type { ContainerdStore } from '../containerd-store.ts';
 import type { ImportedImages } from '../imported-images.ts';
 import { anyone, type PullRecords } from '../pull-records.ts';

@@ -6,7 +6,7 @@ import type { Status } from '../../../apimachinery/types/meta-v1.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
 import { openRequest } from '../../../transport/http/client.ts';
 import { SpdyConnection } from '../../../transport/spdy/connection.ts';
-import type { ContainerRuntime } from '../../runtime.ts';
+import type { ContainerRuntime } from '../../runtime/runtime.ts';
 import type { UnaryClient } from '../../unary-client.ts';
 import { RuntimeSocket } from '../runtime-socket.ts';
 import { type CommandClient, type OutputName, outputNames, successStatus } from './command-client.ts';

@@ -1,8 +1,8 @@
 import { nodes, persistentvolumes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../../daemon/lib/testing/eventually.ts';
-import { changeVolume, withOperation } from '../../../../daemon/local-path/rules/operation-writes.ts';
-import { localPathOf } from '../../../../daemon/local-path/rules/volume.ts';
 import { createCa, issue } from '../../../../daemon/transport/tls/certificate.ts';
+import { localPathOf } from '../../../../daemon/volumes/directories/rules/volume.ts';
+import { changeVolume, withOperation } from '../../../../daemon/volumes/operations/rules/operation-writes.ts';
 import type { Cluster } from '../../../../sdk/test-cluster/index.ts';
 import { changed, implausible, suspicious } from './change-setups.ts';
 import {

@@ -2,7 +2,6 @@
 // that node's pod and the node's own address. pod1 is a replica on this node, and pod0 a client.
 import { pino } from 'pino';
 import type { Test } from 'tap';
-import { fastFailoverAnnotation } from '../../../../daemon/apimachinery/balsa/fast-failover-annotation.ts';
 import { routingAnnotation } from '../../../../daemon/apimachinery/balsa/pod-network.ts';
 import type { ServiceSpec } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import type { Endpoint } from '../../../../daemon/apimachinery/types/discovery-v1.ts';
@@ -13,6 +12,7 @@ import { isIpv6 } from '../../../../daemon/lib/ip.ts';
 import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
 import { loadNetlink } from '../../../../daemon/netlink/netlink.ts';
 import { removeGuardTable, writeGuardTable } from '../../../../daemon/network/wireguard/guard-table.ts';
+import { fastFailoverAnnotation } from '../../../../daemon/node-loss/rules/fast-failover-annotation.ts';
 import type { ProxyMode } from '../../../../daemon/proxy/backends.ts';
 import { removeProxyRules, startProxy } from '../../../../daemon/proxy/proxy.ts';
 import { type Agent, Lab, nodeIp, nodeIp6, podCidr, podCidr6, run } from './lab.ts';

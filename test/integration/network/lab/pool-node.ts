@@ -4,9 +4,9 @@ import { pino } from 'pino';
 import { FakeClient } from '../../../../daemon/client/testing/fake-client.ts';
 import { startAnnouncer } from '../../../../daemon/loadbalancer/announcer.ts';
 import { startNetwork } from '../../../../daemon/network/network.ts';
+import { gatewayProbe } from '../../../../daemon/node-loss/reachability/gateway-probe.ts';
+import { ReachabilityJudge } from '../../../../daemon/node-loss/reachability/judge.ts';
 import { startProxy } from '../../../../daemon/proxy/proxy.ts';
-import { gatewayProbe } from '../../../../daemon/reachability/gateway-probe.ts';
-import { ReachabilityJudge } from '../../../../daemon/reachability/judge.ts';
 import { cniBinDir } from './cni.ts';
 import type { Change } from './node-data-plane.ts';
 

@@ -1,8 +1,8 @@
 // Advice about the database's volume and its backups.
 import { renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { identityFile } from '../../../../daemon/local-path/node/disk/identity.ts';
-import { stagingName } from '../../../../daemon/local-path/rules/operation.ts';
+import { identityFile } from '../../../../daemon/volumes/directories/node/identity.ts';
+import { stagingName } from '../../../../daemon/volumes/operations/rules/operation.ts';
 import { claim } from '../../../harness/volumes.ts';
 import type { AdviceSite } from '../site.ts';
 import { startDatabase, stopDatabase, type Trial } from '../trial.ts';

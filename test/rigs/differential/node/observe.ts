@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isObject } from '../../../../daemon/apimachinery/json-value.ts';
 import type { ContainerStatus, Event, Pod } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import { cgroupMount, slicePath } from '../../../../daemon/host/cgroup-names.ts';
-import { hasCgroup2 } from '../../../../daemon/kubelet/containerd-config.ts';
+import { hasCgroup2 } from '../../../../daemon/kubelet/runtime/containerd/config.ts';
 import type { CreateContainerRequest } from '../../../../proto/generated/cri/runtime/v1/api.ts';
 import { containerView, environment, logLines } from './container-view.ts';
 import type { Lab } from './lab.ts';

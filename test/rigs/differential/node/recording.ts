@@ -1,4 +1,4 @@
-import { hasCgroup2 } from '../../../../daemon/kubelet/containerd-config.ts';
+import { hasCgroup2 } from '../../../../daemon/kubelet/runtime/containerd/config.ts';
 import { versionOf } from '../../../bench/common/processes.ts';
 import { otherRuntime } from '../../../harness/other-runtime.ts';
 import { valueDifferences } from '../differences.ts';

@@ -5,7 +5,7 @@ import type { Container, Event, Pod } from '../../../../daemon/apimachinery/type
 import { events, pods } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
 import { removePodCgroup } from '../../../../daemon/kubelet/container/cgroups.ts';
-import { hasCgroup2, usesSystemdCgroups } from '../../../../daemon/kubelet/containerd-config.ts';
+import { hasCgroup2, usesSystemdCgroups } from '../../../../daemon/kubelet/runtime/containerd/config.ts';
 import { type Scope, withCleanUp } from '../../../bench/common/clean-up.ts';
 import type { Case } from './cases.ts';
 import { defaultImage } from './images.ts';

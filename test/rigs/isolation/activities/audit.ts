@@ -1,8 +1,8 @@
 // Users make one call each, on each way to the servers. An audit log must have every user, with the address that it came from.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readPair } from '../../../../daemon/cluster/pki/pki.ts';
 import { pollUntil } from '../../../../daemon/lib/retry.ts';
+import { readPair } from '../../../../daemon/pki/pki.ts';
 import { issue } from '../../../../daemon/transport/tls/certificate.ts';
 import type { Json } from '../caller.ts';
 import { auditedGroup, type Cluster } from '../cluster.ts';

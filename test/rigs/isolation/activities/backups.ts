@@ -1,8 +1,8 @@
 // A tenant keeps a backup running while pruning is due, and backs up many claims at once. The others ask for its backups.
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
-import { stateKey } from '../../../../daemon/local-path/rules/backup-state.ts';
-import { operationOf, outcomesOf } from '../../../../daemon/local-path/rules/operation.ts';
+import { stateKey } from '../../../../daemon/volumes/backups/rules/backup-state.ts';
+import { operationOf, outcomesOf } from '../../../../daemon/volumes/operations/rules/operation.ts';
 import { unlessGone } from '../../../harness/files.ts';
 import { eventually, type TestNode } from '../../../harness/test-node.ts';
 import type { Json } from '../caller.ts';

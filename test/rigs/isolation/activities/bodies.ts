@@ -1,7 +1,7 @@
 // A client without credentials and the removed node send many requests that lack their last byte, to each listener.
 import type { ClientHttp2Session, OutgoingHttpHeaders } from 'node:http2';
 import { endsWithin } from '../../../../daemon/lib/bounded-wait.ts';
-import { gatewayPath } from '../../../../daemon/restic/job-messages.ts';
+import { gatewayPath } from '../../../../daemon/volumes/backups/restic/job-messages.ts';
 import { grpcFrame, grpcHeaders, ignore, isOpen, methodsAt, withSession } from '../connection.ts';
 import { findListeners } from '../listeners.ts';
 import { sizeMiB } from '../memory.ts';

@@ -1,6 +1,6 @@
 // A client without credentials puts long texts wherever a node may quote them in its log.
 import { statSync } from 'node:fs';
-import { gatewayPath } from '../../../../daemon/restic/job-messages.ts';
+import { gatewayPath } from '../../../../daemon/volumes/backups/restic/job-messages.ts';
 import { call, methodsAt, request, withSession } from '../connection.ts';
 import { findListeners } from '../listeners.ts';
 import type { Activity } from '../rig.ts';

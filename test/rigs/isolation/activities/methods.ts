@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
-import { readCa } from '../../../../daemon/cluster/pki/pki.ts';
+import { readCa } from '../../../../daemon/pki/pki.ts';
 import { controlChannel } from '../../../../daemon/transport/grpc/channel-options.ts';
 import { methodRows } from '../../../integration/trust/method-table.ts';
 import type { Method } from '../../../integration/trust/methods.ts';

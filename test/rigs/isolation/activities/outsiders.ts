@@ -1,7 +1,7 @@
 // The removed node and a client without credentials ask for everything, at each listener and on each way to the servers.
 import { endsWithin } from '../../../../daemon/lib/bounded-wait.ts';
-import { gatewayPath } from '../../../../daemon/restic/job-messages.ts';
 import { tunnelAlpns } from '../../../../daemon/transport/tunnel/tunnel.ts';
+import { gatewayPath } from '../../../../daemon/volumes/backups/restic/job-messages.ts';
 import { methodRows } from '../../../integration/trust/method-table.ts';
 import { isSuccess } from '../caller.ts';
 import { type Client, call, isOpen, methodsAt, openTls, request, withSession } from '../connection.ts';

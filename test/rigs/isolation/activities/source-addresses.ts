@@ -1,7 +1,7 @@
 // The stolen agent asks for other nodes' addresses, also on ways on which it has the source address of a server,
 // or that of the load balancer, as the honest agent has.
 import { X509Certificate } from 'node:crypto';
-import { proveHolder, requestCertificates, textOf } from '../../../../daemon/cluster/join/agent-certificates.ts';
+import { proveHolder, requestCertificates, textOf } from '../../../../daemon/membership/join/agent-certificates.ts';
 import { callAt, request, withSession } from '../connection.ts';
 import { type Endpoint, waysTo } from '../listeners.ts';
 import type { Activity, Rig } from '../rig.ts';

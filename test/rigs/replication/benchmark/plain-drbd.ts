@@ -1,4 +1,4 @@
-import { imageBytesFor, logFor } from '../../../../daemon/local-path/rules/image-size.ts';
+import { imageBytesFor, logFor } from '../../../../daemon/volumes/directories/rules/image-size.ts';
 import { volumesDirectory } from '../../../harness/machines/storage-machine.ts';
 import type { ReplicationSite } from '../site.ts';
 

@@ -1,5 +1,5 @@
 import { persistentvolumes } from '../../../../daemon/apimachinery/types/resources.ts';
-import { replicationOf } from '../../../../daemon/local-path/rules/replication/record.ts';
+import { replicationOf } from '../../../../daemon/volumes/replication/rules/record.ts';
 import type { ReplicationSite } from '../site.ts';
 
 export const onFirstMachine = { nodeSelector: { 'kubernetes.io/hostname': 'm1' } };

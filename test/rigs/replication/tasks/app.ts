@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { ReplicationHealth } from '../../../../daemon/local-path/rules/replication/health.ts';
+import type { ReplicationHealth } from '../../../../daemon/volumes/replication/rules/health.ts';
 import { type StorageMachine, volumesDirectory } from '../../../harness/machines/storage-machine.ts';
 import { claim, deploymentWithClaim } from '../../../harness/volumes.ts';
 import type { ReplicationSite } from '../site.ts';

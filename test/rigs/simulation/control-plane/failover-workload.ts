@@ -1,10 +1,10 @@
 // Nodes are lost and drained under Deployments. The verdicts are scripted, since simulated nodes cannot be probed.
 
-import { type NodeLoss, nodeLossCondition } from '../../../../daemon/apimachinery/balsa/node-loss.ts';
-import { replacementPatch } from '../../../../daemon/apimachinery/balsa/pod-replacement.ts';
 import { workload } from '../../../../daemon/apimachinery/testing/objects.ts';
 import * as r from '../../../../daemon/apimachinery/types/resources.ts';
 import { objectKey } from '../../../../daemon/controllers/object-key.ts';
+import { type NodeLoss, nodeLossCondition } from '../../../../daemon/node-loss/rules/node-loss.ts';
+import { replacementPatch } from '../../../../daemon/node-loss/rules/pod-replacement.ts';
 import { nodeNames } from './scripted-nodes.ts';
 import { type Action, rarely, type User } from './user.ts';
 

@@ -4,17 +4,17 @@ import { pino } from 'pino';
 import type { PersistentVolume, Pod } from '../../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes, pods } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
-import { LocalPathGuard } from '../../../../daemon/local-path/node/disk/guard.ts';
-import { identitiesName } from '../../../../daemon/local-path/node/disk/identity.ts';
-import { LocalPathVolumes } from '../../../../daemon/local-path/node/disk/reclaim.ts';
-import { trashName } from '../../../../daemon/local-path/rules/trash.ts';
+import { LocalPathGuard } from '../../../../daemon/volumes/directories/node/guard.ts';
+import { identitiesName } from '../../../../daemon/volumes/directories/node/identity.ts';
+import { LocalPathVolumes } from '../../../../daemon/volumes/directories/node/reclaim.ts';
 import {
   directoryOf,
   directoryRemoved,
   hasDeleteRequest,
   identitiesAnnotation,
   localPathRootAnnotation,
-} from '../../../../daemon/local-path/rules/volume.ts';
+} from '../../../../daemon/volumes/directories/rules/volume.ts';
+import { trashName } from '../../../../daemon/volumes/trash/rules/trash.ts';
 import { type ClusterState, volumesOf } from './cluster-state.ts';
 
 type OnBroken = (invariant: string, volume: string) => void;

@@ -1,6 +1,5 @@
 import { isApiError } from '../../../../daemon/apimachinery/api-error.ts';
 import { attachedVolumeName } from '../../../../daemon/apimachinery/attached-volume.ts';
-import { nodeLossOf } from '../../../../daemon/apimachinery/balsa/node-loss.ts';
 import { isConditionTrue, isPodReady, isPodTerminal } from '../../../../daemon/apimachinery/conditions.ts';
 import type { KubernetesObject, Resource } from '../../../../daemon/apimachinery/resource.ts';
 import { node as newNode } from '../../../../daemon/apimachinery/testing/objects.ts';
@@ -15,7 +14,12 @@ import {
 } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
 import { objectKey } from '../../../../daemon/controllers/object-key.ts';
-import { directoryRemoved, hasDeleteRequest, localPathOf } from '../../../../daemon/local-path/rules/volume.ts';
+import { nodeLossOf } from '../../../../daemon/node-loss/rules/node-loss.ts';
+import {
+  directoryRemoved,
+  hasDeleteRequest,
+  localPathOf,
+} from '../../../../daemon/volumes/directories/rules/volume.ts';
 import type { Random } from '../random.ts';
 import { type ClusterState, isTerminating, volumesOf } from './cluster-state.ts';
 import type { ScriptedDisk } from './scripted-disk.ts';

@@ -87,12 +87,12 @@ export const variants: readonly Variant[] = [
     breaks: 'a volume is made once',
     edits: [
       {
-        file: 'daemon/local-path/node/disk/guard.ts',
+        file: 'daemon/volumes/directories/node/guard.ts',
         find: 'const found = await findVolume(',
         replace: 'await makeDirectory(local.path, known); $&',
       },
       {
-        file: 'daemon/local-path/node/disk/identity.ts',
+        file: 'daemon/volumes/directories/node/identity.ts',
         find: 'found.generation >= generation',
         replace: 'true',
       },

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { nodes } from '../../../../../daemon/apimachinery/types/resources.ts';
-import { renderContainerdConfig } from '../../../../../daemon/kubelet/containerd-config.ts';
 import { imagesDirectory, localImages, pauseImage } from '../../../../../daemon/kubelet/images/local-images.ts';
+import { renderContainerdConfig } from '../../../../../daemon/kubelet/runtime/containerd/config.ts';
 import { eventually, eventuallySucceeds } from '../../../../../daemon/lib/testing/eventually.ts';
 import { cniConfig } from '../../../../../daemon/network/cni-config.ts';
 import { startKubernetes } from '../../source/control-plane.ts';

@@ -1,12 +1,12 @@
 import { AcmeController } from '../../../../../daemon/acme/acme-controller.ts';
 import type { Identity } from '../../../../../daemon/apimachinery/identity.ts';
 import type { ApiClient } from '../../../../../daemon/client/api-client.ts';
-import { ManifestDirectory } from '../../../../../daemon/cluster/manifests/manifest-directory.ts';
 import { HelmController } from '../../../../../daemon/helm/helm-controller.ts';
 import type { WithHelm } from '../../../../../daemon/helm/helm-process.ts';
 import { systemClock as clock } from '../../../../../daemon/lib/clock.ts';
 import type { Stoppable } from '../../../../../daemon/lib/components/component.ts';
 import type { Logger } from '../../../../../daemon/lib/logger.ts';
+import { ManifestDirectory } from '../../../../../daemon/manifests/manifest-directory.ts';
 import { administrator, serviceAccount } from '../../../../../daemon/node/identities.ts';
 import { manifestApi } from './manifest-files.ts';
 

@@ -6,7 +6,7 @@ import { helmchartconfigs, helmcharts } from '../../../../../daemon/apimachinery
 import type { Resource } from '../../../../../daemon/apimachinery/resource.ts';
 import { persistentvolumeclaims } from '../../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../../daemon/client/api-client.ts';
-import type { JsonReader } from '../../../../../daemon/cluster/control/resource-lookup.ts';
+import type { JsonReader } from '../../../../../daemon/rpc/resource-lookup.ts';
 import { claimSpec } from '../objects.ts';
 import { type Action, rarely, type User } from '../user.ts';
 import { helmObject } from './helm-workloads.ts';

@@ -1,6 +1,6 @@
 import type { PersistentVolume } from '../../../../../daemon/apimachinery/types/core-v1.ts';
 import * as r from '../../../../../daemon/apimachinery/types/resources.ts';
-import { hasDeleteRequest } from '../../../../../daemon/local-path/rules/volume.ts';
+import { hasDeleteRequest } from '../../../../../daemon/volumes/directories/rules/volume.ts';
 import {
   beginsDeletion,
   type ClusterState,

@@ -1,8 +1,8 @@
-import { nodeLossOf } from '../../../../../daemon/apimachinery/balsa/node-loss.ts';
-import { isBeingReplaced, replacementReasonOf } from '../../../../../daemon/apimachinery/balsa/pod-replacement.ts';
 import { isPodActive } from '../../../../../daemon/apimachinery/conditions.ts';
 import type { Pod } from '../../../../../daemon/apimachinery/types/core-v1.ts';
 import * as r from '../../../../../daemon/apimachinery/types/resources.ts';
+import { nodeLossOf } from '../../../../../daemon/node-loss/rules/node-loss.ts';
+import { isBeingReplaced, replacementReasonOf } from '../../../../../daemon/node-loss/rules/pod-replacement.ts';
 import { beginsDeletion, bindsPod, isOwnedBy, type Write } from '../cluster-state.ts';
 import { type Invariant, invariant } from './invariant.ts';
 import { isServing, seemServing } from './rollouts.ts';

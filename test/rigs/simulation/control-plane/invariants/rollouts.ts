@@ -1,8 +1,8 @@
-import { isBeingReplaced } from '../../../../../daemon/apimachinery/balsa/pod-replacement.ts';
 import { isPodActive, isPodReady, isPodTerminal } from '../../../../../daemon/apimachinery/conditions.ts';
 import type { Deployment, ReplicaSet } from '../../../../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../../../../daemon/apimachinery/types/core-v1.ts';
 import * as r from '../../../../../daemon/apimachinery/types/resources.ts';
+import { isBeingReplaced } from '../../../../../daemon/node-loss/rules/pod-replacement.ts';
 import {
   beginsDeletion,
   type ClusterState,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { localPathObject, volumeMissing } from '../../../../../daemon/local-path/rules/volume.ts';
+import { localPathObject, volumeMissing } from '../../../../../daemon/volumes/directories/rules/volume.ts';
 import { checks, unsettled } from './settled.ts';
 import {
   attachment,

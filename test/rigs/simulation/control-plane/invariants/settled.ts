@@ -1,12 +1,12 @@
 import { helmcharts } from '../../../../../daemon/apimachinery/balsa/helm-chart.ts';
-import { isBeingReplaced } from '../../../../../daemon/apimachinery/balsa/pod-replacement.ts';
 import { isPodActive, isPodReady } from '../../../../../daemon/apimachinery/conditions.ts';
 import { keyOf } from '../../../../../daemon/apimachinery/object-key.ts';
 import { milliOf } from '../../../../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject, Resource } from '../../../../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume, Pod } from '../../../../../daemon/apimachinery/types/core-v1.ts';
 import * as r from '../../../../../daemon/apimachinery/types/resources.ts';
-import { isMissing } from '../../../../../daemon/local-path/rules/volume.ts';
+import { isBeingReplaced } from '../../../../../daemon/node-loss/rules/pod-replacement.ts';
+import { isMissing } from '../../../../../daemon/volumes/directories/rules/volume.ts';
 import { type ClusterState, claimNamesOf, isTerminating, ordinalOf, volumesOf } from '../cluster-state.ts';
 import { brokenImage } from '../scripted-nodes.ts';
 import { cpuOf, podsOn } from './allocation.ts';

@@ -1,3 +1,0 @@
-// What balsactl uses of this part. It is apart from index.ts, so that balsactl loads none of the handlers.
-export type { ClaimName } from './claims.ts';
-export { describeVolumes } from './stranded.ts';

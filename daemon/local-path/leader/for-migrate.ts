@@ -1,2 +1,0 @@
-// What `balsactl migrate` uses of this part. It is apart from index.ts, so that balsactl loads no controller.
-export { type CopyEnds, copyBulk, copyLive, copyRest } from './copy/passes.ts';

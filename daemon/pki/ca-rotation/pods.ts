@@ -1,0 +1,79 @@
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { configmaps, namespaces, nodes, pods, serviceaccounts } from '../../apimachinery/types/resources.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import type { RestCaller, RestRequest } from '../../rpc/rest-caller.ts';
+import { boundedText, isUnknownPath } from '../../rpc/rest-response.ts';
+import { hasReached, type RotationStep } from '../../transport/tls/rotation-step.ts';
+import type { Pending } from './waiter.ts';
+
+const timeoutMs = 10_000;
+
+/** As the kubelet's `/pod-credentials` answers. */
+interface StalePod {
+  readonly namespace: string;
+  readonly name: string;
+  readonly serviceAccount: string;
+}
+
+async function askKubelet(
+  caller: RestCaller,
+  node: string,
+  signal: AbortSignal,
+  query: RestRequest['query'] = {},
+): Promise<StalePod[]> {
+  signal.throwIfAborted();
+  const path = `/api/v1/nodes/${node}/proxy/pod-credentials`;
+  const { body } = await caller.stream({ method: 'POST', path, query, signal: AbortSignal.timeout(timeoutMs) });
+  return JSON.parse(await boundedText(body)) as StalePod[];
+}
+
+export async function nodesWithPods(client: ApiClient): Promise<string[]> {
+  const used = new Set((await client.list(pods)).items.map(({ spec }) => spec.nodeName));
+  return (await client.list(nodes)).items.map(({ metadata }) => metadata.name ?? '').filter((name) => used.has(name));
+}
+
+/** The nodes that answer, and cannot refresh their pods' credentials. */
+export async function oldKubelets(
+  caller: RestCaller,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const isOld = await Promise.all(
+    names.map((node) => askKubelet(caller, node, signal).then(() => false, isUnknownPath)),
+  );
+  return names.filter((_, index) => isOld[index]);
+}
+
+/** The ConfigMaps from which pods would still get the CAs of an earlier step. */
+export async function unpublishedCas(client: ApiClient, step: RotationStep): Promise<Pending[]> {
+  const active = (await client.list(namespaces)).items.filter(({ metadata }) => !metadata.deletionTimestamp);
+  const names = new Set(active.map(({ metadata }) => metadata.name));
+  return (await client.list(configmaps, { fieldSelector: 'metadata.name=kube-root-ca.crt' })).items
+    .filter(({ metadata, data }) => names.has(metadata.namespace) && !hasReached(data?.['ca.crt'] ?? '', step))
+    .map(({ metadata }) => ({ name: `configmap ${metadata.namespace}/${metadata.name}` }));
+}
+
+/** Returns a poll that has the kubelets refresh their pods' CAs and tokens, until the files show it. */
+export function stalePods(
+  { client, caller, signal }: { client: ApiClient; caller: RestCaller; signal: AbortSignal },
+  names: readonly string[],
+  wanted: { readonly step: RotationStep; readonly keyId: string | undefined },
+): () => Promise<Pending[]> {
+  const left = new Set(names);
+  const ask = async (node: string): Promise<Pending[]> => {
+    const pending: Pending[] = [];
+    try {
+      // Without its account a pod gets no new token, and has no access to lose.
+      for (const { namespace, name, serviceAccount } of await askKubelet(caller, node, signal, wanted))
+        if (await unlessNotFound(client.get(serviceaccounts, { namespace, name: serviceAccount })))
+          pending.push({ name: `pod ${namespace}/${name}` });
+    } catch (error) {
+      const isNodeGone = isApiError(error, 'NotFound') && !(await unlessNotFound(client.get(nodes, { name: node })));
+      if (!isNodeGone) pending.push({ name: `the pods of ${node}`, reason: errorMessage(error) });
+    }
+    if (pending.length === 0) left.delete(node);
+    return pending;
+  };
+  return async () => (await Promise.all([...left].map(ask))).flat();
+}
