@@ -584,7 +584,7 @@ const optionRows: readonly Row[] = [
   options(unit('kubelet/runtime/docker/docker'), 'docker'),
   options(integration('daemon/options'), 'defaultNotReadyTolerationSeconds defaultUnreachableTolerationSeconds'),
   options(integration('daemon/options'), 'nodeStatusUpdateFrequency'),
-  options(controller('replacement/failover-controller'), 'fastFailover'),
+  options(unit('node-loss/pods/failover-controller'), 'fastFailover'),
   options(unit('api/k3s-names'), 'k3sNames'),
   options(
     integration('kubelet/registry'),
