@@ -14,7 +14,6 @@ const testTools = [
   '@bufbuild/cel-spec',
   '@jazzer.js/core',
   '@swc/core',
-  'dependency-cruiser',
   'etcd3',
   'fast-check',
   'playwright-core',

@@ -1,14 +1,7 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+// Which folder may import which.
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { projectRoot } from '../lib/project-files.ts';
-
-interface Violation {
-  readonly from: string;
-  readonly to: string;
-  readonly rule: { readonly name: string };
-}
+import { cycleThrough, importGraph } from './imports.ts';
 
 /** Each entry of a top folder, and what it may import, types included: its neighbours by name, anything else by its path. */
 type Layers = Readonly<Record<string, readonly string[] | 'anything'>>;
@@ -231,7 +224,7 @@ const layers: ReadonlyMap<string, readonly string[] | 'anything'> = new Map(
 const otherFolders = ['ctl', 'sdk', 'console', 'examples', 'bin', 'scripts', 'site', 'test'];
 
 /** Tests, fakes and models: they may import any layer, and only they may import each other. */
-const testCode = '^test/|/testing/|\\.test\\.ts$';
+const testCode = /^test\/|\/testing\/|\.test\.ts$/;
 
 const anyOf = (paths: readonly string[]): string =>
   `^(${paths.map((path) => layerPatterns[path] ?? path.replaceAll('.', '\\.')).join('|')})(/|$)`;
@@ -244,66 +237,63 @@ const layerTests = [...layers.keys()].map((layer) => [layer, new RegExp(anyOf([l
 /** The check `cycles` leaves out imports of types. In these folders they count too: add a folder once it has no such cycle. */
 const withoutTypeCycles = inDaemon('config', 'api/registry', 'api/watchcache', 'volumes/node');
 
-const rules: readonly object[] = [
+/** An import that is forbidden. */
+interface Rule {
+  readonly name: string;
+  readonly from: RegExp;
+  readonly to: RegExp;
+  readonly except?: RegExp;
+}
+
+const rules: readonly Rule[] = [
   ...[...layers].flatMap(([layer, allowed]) =>
     allowed === 'anything'
       ? []
       : {
           name: `${layer} may import ${allowed.length === 0 ? 'no other folder' : `only ${allowed.join(', ')}`}`,
-          from: { path: anyOf([layer]) },
-          to: { path: '^(daemon|ctl|sdk|console)/', pathNot: anyOf([layer, ...allowed]) },
+          from: new RegExp(anyOf([layer])),
+          to: /^(daemon|ctl|sdk|console)\//,
+          except: new RegExp(anyOf([layer, ...allowed])),
         },
   ),
   {
     name: `daemon/ must not import ${otherFolders.join(', ')}`,
-    from: { path: '^daemon/' },
-    to: { path: `^(${otherFolders.join('|')})/` },
+    from: /^daemon\//,
+    to: new RegExp(anyOf(otherFolders)),
   },
-  {
-    name: 'the product must not import test code',
-    from: { path: '^(daemon|ctl|sdk|console|bin)/' },
-    to: { path: testCode },
-  },
-  {
-    name: 'this is part of a cycle, types included: move what the files share into a file below them',
-    from: { path: anyOf(withoutTypeCycles) },
-    to: { circular: true },
-  },
+  { name: 'the product must not import test code', from: /^/, to: testCode },
   // An entry file loads all that it exports, so callers that need less have their own. Each file of rules/ is an entry.
   {
     name: 'import volumes through an entry file, index.ts or for-<caller>.ts',
-    from: { pathNot: '^daemon/volumes/' },
-    to: { path: '^daemon/volumes/', pathNot: `${anyOf([volumeRules, restic])}|/(index|for-[a-z]+)\\.ts$` },
+    from: /^(?!daemon\/volumes\/)/,
+    to: /^daemon\/volumes\//,
+    except: new RegExp(`${anyOf([volumeRules, restic])}|/(index|for-[a-z]+)\\.ts$`),
   },
-  // No other rule would see such an import.
-  { name: 'the import names no file', from: {}, to: { couldNotResolve: true, path: '^\\.' } },
 ];
 
-const configuration = {
-  forbidden: rules.map((rule) => ({ ...rule, severity: 'error' })),
-  options: {
-    // TypeScript 7 has no API for other tools.
-    parser: 'swc',
-    // With that parser it cannot read JSX, so the console's .tsx files are left out.
-    doNotFollow: { path: `node_modules|\\.tsx$|^scripts/|${testCode}` },
-    exclude: { path: 'node_modules|proto/generated/|apimachinery/types/' },
-    skipAnalysisNotInRules: true,
-  },
-};
-
-/** Runs dependency-cruiser in a process of its own: below tsx it cannot load its parser. */
-function cruise(root: string, files: readonly string[]): Violation[] {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-layers-'));
-  try {
-    const config = join(directory, 'config.json');
-    writeFileSync(config, JSON.stringify(configuration));
-    const args = ['--config', config, '--output-type', 'json', ...files];
-    const program = join(projectRoot, 'node_modules/.bin/depcruise');
-    const output = execFileSync(program, args, { cwd: root, encoding: 'utf8', maxBuffer: 1 << 28 });
-    return JSON.parse(output).summary.violations;
-  } finally {
-    rmSync(directory, { recursive: true });
+function importProblems(root: string, files: readonly string[]): string[] {
+  const graph = importGraph(root, files);
+  const problems: string[] = [];
+  for (const [file, imports] of graph) {
+    const rulesOfFile = rules.filter(({ from }) => from.test(file));
+    for (const imported of imports) {
+      if (!existsSync(join(root, imported))) problems.push(`${file} imports ${imported}: the import names no file`);
+      for (const { name, to, except } of rulesOfFile)
+        if (to.test(imported) && !except?.test(imported)) problems.push(`${file} imports ${imported}: ${name}`);
+    }
   }
+
+  const allowsNoCycle = new RegExp(anyOf(withoutTypeCycles));
+  const reported = new Set<string>();
+  for (const file of files) {
+    const cycle = allowsNoCycle.test(file) && !reported.has(file) ? cycleThrough(graph, file) : undefined;
+    if (cycle === undefined) continue;
+    for (const member of cycle) reported.add(member);
+    problems.push(
+      `${file} imports ${cycle[0]}: this is part of a cycle, types included: move what the files share into a file below them`,
+    );
+  }
+  return problems;
 }
 
 /** Returns the cycles that a table allows, each as "a → b → a". */
@@ -350,14 +340,11 @@ export function layerProblems(root: string, files: readonly string[]): string[] 
   );
 
   const product = code.filter(
-    (file) => /^(daemon|ctl|sdk|console|bin)\//.test(file) && !new RegExp(testCode).test(file),
+    (file) => /^(daemon|ctl|sdk|console|bin)\//.test(file) && !file.endsWith('.tsx') && !testCode.test(file),
   );
   return [
     ...tableProblems(),
     ...[...unknown].map((folder) => `${folder} is in no layer: add it to scripts/lint/layers.ts`),
-    ...cruise(
-      root,
-      product.filter((file) => !file.endsWith('.tsx')),
-    ).map(({ from, to, rule }) => `${from} imports ${to}: ${rule.name}`),
+    ...importProblems(root, product),
   ];
 }

@@ -8,10 +8,11 @@ import {
   type Property,
   parseSync,
   type Span,
+  type TsImportType,
   type VariableDeclarator,
 } from '@swc/core';
 
-export type SyntaxNode = ModuleItem | Expression | Property | VariableDeclarator;
+export type SyntaxNode = ModuleItem | Expression | Property | TsImportType | VariableDeclarator;
 
 export const isTestSource = (file: string): boolean => /^test\/.*\.ts$|\/testing\/.*\.ts$|\.test\.ts$/.test(file);
 export const isProductSource = (file: string): boolean =>
