@@ -18,7 +18,7 @@
 import { join } from 'node:path';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { builtPrograms, type Programs } from '../harness/test-node.ts';
-import { previousRelease, releases } from '../stacks/release.ts';
+import { previousRelease } from '../stacks/release.ts';
 import { profileDirectory } from './cluster/options.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { programsOf } from './common/control-planes.ts';
@@ -37,14 +37,14 @@ const profiles = profileDirectory(options.text('profile'));
 const tree = options.text('tree');
 const versions = options.choices(
   'release',
-  ['none', ...releases.map(({ version }) => version)],
+  ['none', previousRelease.version],
   tree === undefined ? [previousRelease.version] : [],
 );
 
 // Builds come first: the private network has no way out.
 const sides = new Map<string, Programs>([['this checkout', builtPrograms]]);
 if (tree !== undefined) sides.set(tree, withOwnAddons(programsOf(tree)));
-for (const release of releases) if (versions.has(release.version)) sides.set(release.version, releasePrograms(release));
+if (versions.has(previousRelease.version)) sides.set(previousRelease.version, releasePrograms(previousRelease));
 enterPrivateNetwork(import.meta.url);
 
 async function measure(name: string, programs: Programs): Promise<Rows> {

@@ -12,15 +12,16 @@ import { findShippedCrun } from '../../daemon/kubelet/runtime/containerd/shipped
 import { leaveHybridCgroups } from '../harness/hybrid-cgroups.ts';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
 import type { TestNode } from '../harness/test-node.ts';
+import { previousRelease } from '../stacks/release.ts';
 import { type Scope, withCleanUp } from './common/clean-up.ts';
 import { prepareKubernetesNode } from './common/kubernetes-node.ts';
 import { figure, printComparison, printHeader, printNote, printRow } from './common/markdown.ts';
 import { Options } from './common/options.ts';
 import { machineCpuSeconds, proportionalMebibytes, versionOf } from './common/processes.ts';
+import { releasePrograms } from './common/release.ts';
 import { sized } from './common/size.ts';
 import { shieldHost, Testbed } from './common/testbed.ts';
 import { processesOf, totalCpuSeconds, usageOver } from './common/usage.ts';
-import { baseline, baselinePrograms } from './node/baseline.ts';
 import { measureRemoval } from './node/finished-pods.ts';
 import { createCgroupRoot, ownLayout, startKubernetesNode } from './node/kubelet.ts';
 import { probePeriodSeconds, removePods, startPods } from './node/pods.ts';
@@ -35,7 +36,7 @@ const idleSeconds = options.count('idle', sized(30, 1));
 
 // Downloads come first: the private network has no way out.
 const peer = parts.has('kubelet') ? `${prepareKubernetesNode()}, ` : '';
-const release = parts.has('release') ? baselinePrograms() : undefined;
+const release = parts.has('release') ? releasePrograms(previousRelease) : undefined;
 enterPrivateNetwork(import.meta.url);
 
 async function printIdle(scope: Scope): Promise<void> {
@@ -153,5 +154,5 @@ await withCleanUp(async (scope) => {
   if (balsa || (kubelet && !withRunc))
     printComparison(['one agent', 'Balsa', 'kubelet and kube-proxy'], balsa, kubelet);
   if (withRunc) printComparison(['runc on both sides', 'Balsa', 'kubelet and kube-proxy'], withRunc, kubelet);
-  if (released) printComparison(['against a release', 'Balsa', baseline.version], balsa, released);
+  if (released) printComparison(['against a release', 'Balsa', previousRelease.version], balsa, released);
 });

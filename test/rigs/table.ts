@@ -296,16 +296,14 @@ const rows = {
   },
   'released-commands': {
     ...recorder,
-    summary: "records the flags and output of each release's balsactl",
+    summary: "records the flags and output of the last release's balsactl",
     file: 'released-commands/record.ts',
-    words: '[<version>...]',
     options: { 'new-lines': flag('keep the recorded results, and stop after the last line that has none') },
   },
   'released-data': {
     ...recorder,
-    summary: "records a release's data directories and snapshot",
+    summary: "records the last release's data directories and snapshot",
     file: 'released-data/record.ts',
-    words: '<version>',
     options: {},
   },
   'small-node': {

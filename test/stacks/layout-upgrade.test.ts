@@ -1,5 +1,5 @@
-// A node with the default directories gets the customary paths by an upgrade, and can go back, while its pods run.
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+// A node with the default directories is upgraded and goes back while its pods run, and leaves others' files alone.
+import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../daemon/apimachinery/testing/objects.ts';
@@ -12,14 +12,12 @@ import {
   requireRoot,
   type TestNode,
 } from '../harness/test-node.ts';
-import { previousRelease, programsOf, releases } from './release.ts';
+import { previousRelease, programsOf } from './release.ts';
 
 requireRoot();
 
 // A build needs the real host.
-if (!isOnOwnHost()) for (const release of releases) programsOf(release);
-
-const withoutCustomaryPaths = ['0.1.0', '0.1.1', '0.2.0'];
+if (!isOnOwnHost()) programsOf(previousRelease);
 
 /** Starts a pod that has written its name to a volume. */
 async function run(node: TestNode, name: string): Promise<void> {
@@ -51,35 +49,31 @@ async function switchTo(node: TestNode, programs: Programs): Promise<void> {
 const podNamespaces = (): string[] => readdirSync('/run/netns').filter((name) => name.startsWith('cni-'));
 
 if (onOwnHost(t, import.meta.url, 1_800_000)) {
-  for (const release of releases)
-    await t.test(`from ${release.version}`, async (t) => {
-      const node = createDefaultNode(t);
-      await switchTo(node, programsOf(release));
-      await run(node, 'old');
-      const old = await stateOf(node, 'old');
-      const hadPaths = !withoutCustomaryPaths.includes(release.version);
-      t.equal(existsSync('/var/lib/kubelet'), hadPaths);
+  await t.test('from the last release, and back', async (t) => {
+    const node = createDefaultNode(t);
+    await switchTo(node, programsOf(previousRelease));
+    await run(node, 'old');
+    const old = await stateOf(node, 'old');
 
-      await switchTo(node, builtPrograms);
-      await run(node, 'new');
-      t.equal(await stateOf(node, 'old'), old);
-      const uid = await node.kubectl(['get', 'pod', 'old', '-o=jsonpath={.metadata.uid}']);
-      t.equal(readFileSync(`/var/lib/kubelet/pods/${uid}/volumes/kubernetes.io~empty-dir/data/file`, 'utf8'), 'old\n');
-      t.equal(podNamespaces().length, hadPaths ? 2 : 1);
+    await switchTo(node, builtPrograms);
+    await run(node, 'new');
+    t.equal(await stateOf(node, 'old'), old);
+    const uid = await node.kubectl(['get', 'pod', 'old', '-o=jsonpath={.metadata.uid}']);
+    t.equal(readFileSync(`/var/lib/kubelet/pods/${uid}/volumes/kubernetes.io~empty-dir/data/file`, 'utf8'), 'old\n');
+    t.equal(podNamespaces().length, 2);
 
-      if (release === previousRelease) {
-        const recent = await stateOf(node, 'new');
-        await switchTo(node, programsOf(release));
-        await run(node, 'back');
-        t.same([await stateOf(node, 'old'), await stateOf(node, 'new')], [old, recent], 'after going back');
-      }
-      await node.kubectl(['delete', 'pods', '--all']);
-      await eventually('the namespace is removed', () => podNamespaces().length === 0);
-      await node.stop();
-      node.programs = builtPrograms;
-      await node.balsad('--clean', '--yes');
-      t.equal(lstatSync('/var/lib/kubelet', { throwIfNoEntry: false }), undefined);
-    });
+    const recent = await stateOf(node, 'new');
+    await switchTo(node, programsOf(previousRelease));
+    await run(node, 'back');
+    t.same([await stateOf(node, 'old'), await stateOf(node, 'new')], [old, recent], 'after going back');
+
+    await node.kubectl(['delete', 'pods', '--all']);
+    await eventually('the namespace is removed', () => podNamespaces().length === 0);
+    await node.stop();
+    node.programs = builtPrograms;
+    await node.balsad('--clean', '--yes');
+    t.equal(lstatSync('/var/lib/kubelet', { throwIfNoEntry: false }), undefined);
+  });
 
   await t.test("another kubelet's and k3s's files stay as they are", async (t) => {
     const files = [

@@ -1,9 +1,4 @@
-import { join } from 'node:path';
-import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { shippedStack } from '../../scripts/test/shipped-stack.ts';
-
-/** Returns the directory that holds `node` and `npm` of a major version. */
-export const nodeDirectory = (major: number): string => join(condaEnvironment([`nodejs=${major}`]), 'bin');
 
 /** Returns a PATH with the archive's containerd 2, runc and HAProxy 3, for a process on the host's Node.js. */
 export async function shippedPrograms(): Promise<NodeJS.ProcessEnv> {

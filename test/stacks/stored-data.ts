@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import type { Test } from 'tap';
 import { eventually, type TestNode } from '../harness/test-node.ts';
 import { deployAndFetch, greeting } from '../integration/installation/web-deployment.ts';
-import type { Release } from './release.ts';
 
 const stored = `
 apiVersion: v1
@@ -94,11 +93,11 @@ export async function populate(server: TestNode, host: TestNode): Promise<void> 
 }
 
 /** Returns what an upgrade must keep. */
-export async function contentsOf(server: TestNode, release: Release) {
+export async function contentsOf(server: TestNode) {
   return {
     objects: await objects(server),
     containers: await containers(server),
-    history: release.hasHistory ? await history(server) : undefined,
+    history: await history(server),
   };
 }
 

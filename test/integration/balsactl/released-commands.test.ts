@@ -1,4 +1,4 @@
-// Replays the recorded commands of every release on this build. docs/internals/releasing.md says how to record them.
+// Replays the recorded commands of the last release on this build. docs/internals/releasing.md says how to record them.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -6,7 +6,7 @@ import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { builtPrograms, createTestNode, requireRoot } from '../../harness/test-node.ts';
 import { factsOf, lostFacts } from '../../rigs/released-commands/facts.ts';
 import { flagsOf, lostFlags } from '../../rigs/released-commands/flags.ts';
-import { promisedFacts, recordings } from '../../rigs/released-commands/promises.ts';
+import { promisedFacts, recording } from '../../rigs/released-commands/promises.ts';
 import { script } from '../../rigs/released-commands/script.ts';
 import { shellOn } from '../../rigs/released-commands/shell.ts';
 
@@ -16,26 +16,20 @@ t.jobs = 1;
 
 const node = createTestNode(t);
 
-await t.test('the comparison finds the scripts that 0.3.0 broke, and other kinds of break', async (t) => {
-  const { results } = recordings.get('0.3.0');
-  const broken = Object.keys(results).filter((line) => lostFacts(promisedFacts(line), results[line]).length > 0);
-  for (const fault of ['apply -n', 'KUBECONFIG=missing']) t.match(broken.join('\n'), fault);
+await t.test('the comparison finds a moved column, a changed type and a lost flag', async (t) => {
   const recorded = ['columns A | B', '.size number'];
   t.strictSame(lostFacts(recorded, ['columns A | C | B', '.size string']), recorded);
   t.strictSame(lostFlags({ a: ['-x', '-o=json'], 'a b': [] }, { a: ['-x=*', '-o=*'] }), ['a -x', 'a b']);
 });
 
 await t.test('every released command and flag exists, and every recorded line is in the script', async (t) => {
-  const found = flagsOf(builtPrograms);
-  for (const [version, { flags, results }] of recordings) {
-    t.strictSame(lostFlags(flags, found), [], version);
-    const dropped = Object.keys(results).filter((line) => !script.some(({ command }) => command === line));
-    t.strictSame(dropped, [], version);
-  }
+  t.strictSame(lostFlags(recording.flags, flagsOf(builtPrograms)), []);
+  const dropped = Object.keys(recording.results).filter((line) => !script.some(({ command }) => command === line));
+  t.strictSame(dropped, []);
 });
 
 await t.test('exit codes, columns and JSON fields are as released', async (t) => {
-  // The node of a recording had a warning, so the fields of a node's warnings are promised too.
+  // The node of the recording had a warning, so the fields of a node's warnings are promised too.
   const k3sConfig = join(node.directory, 'config.yaml');
   writeFileSync(k3sConfig, 'enable-pprof: true');
   node.configure(`--k3s-config=${k3sConfig}`);

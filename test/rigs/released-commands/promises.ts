@@ -1,6 +1,5 @@
 // Decides which recorded facts this release must keep.
-import { releases } from '../../stacks/release.ts';
-import { type Recording, readRecording } from './recordings.ts';
+import { readRecording } from './recording.ts';
 
 interface Exemption {
   /** A part of the command. */
@@ -11,9 +10,6 @@ interface Exemption {
 
 /** Facts that are no promise. A new row needs a gain for users and its upgrade step, or a fact that varies between runs. */
 const exemptions: readonly Exemption[] = [
-  { command: 'apply -n', fact: /^(exit 1|prints nothing)$/, reason: "0.3.0's refusal broke earlier scripts" },
-  { command: 'KUBECONFIG=missing', fact: /^(exit 1|prints nothing)$/, reason: 'scripts of 0.2.0 rely on the fallback' },
-  { command: 'apply --dry-run', fact: /\(dry run\)$/, reason: '0.3.0 added the namespace, which is released by now' },
   {
     command: 'compact -o',
     fact: /^(exit 0|\.revision )/,
@@ -29,14 +25,10 @@ const exemptions: readonly Exemption[] = [
   { command: 'migrate check', fact: /^\.moves\.(?!deployments)/, reason: "the keys depend on the cluster's objects" },
 ];
 
-export const recordings: ReadonlyMap<string, Recording> = new Map(
-  releases.map(({ version }) => [version, readRecording(version)]),
-);
+export const recording = readRecording();
 
-/** Returns the facts that any release has promised for a line of the script. */
-export function promisedFacts(command: string): string[] {
-  const recorded = new Set([...recordings.values()].flatMap(({ results }) => results[command] ?? []));
-  return [...recorded].filter(
+/** Returns the facts that the last release has promised for a line of the script. */
+export const promisedFacts = (command: string): string[] =>
+  (recording.results[command] ?? []).filter(
     (fact) => !exemptions.some((row) => command.includes(row.command) && row.fact.test(fact)),
   );
-}

@@ -1,11 +1,11 @@
 import { lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
 import { createTestNodesOf, type TestNode } from '../../harness/test-node.ts';
-import { programsOf, releases } from '../../stacks/release.ts';
-import { choose, optionsOf } from '../program.ts';
+import { previousRelease, programsOf } from '../../stacks/release.ts';
+import { optionsOf } from '../program.ts';
 import { type Facts, factsOf } from './facts.ts';
 import { flagsOf } from './flags.ts';
-import { type Recording, readRecording, writeRecording } from './recordings.ts';
+import { type Recording, readRecording, writeRecording } from './recording.ts';
 import { script } from './script.ts';
 import { shellOn } from './shell.ts';
 
@@ -30,10 +30,7 @@ async function record(node: TestNode, kept: Facts): Promise<Recording> {
 }
 
 const options = optionsOf('released-commands');
-const known = releases.map(({ version }) => version);
-for (const version of choose(options.words, known))
-  await withCleanUp(async (scope) => {
-    console.log(`== ${version}`);
-    const [node] = createTestNodesOf(scope, programsOf(releases[known.indexOf(version)]!), 1);
-    writeRecording(version, await record(node!, options['new-lines'] ? readRecording(version).results : {}));
-  });
+await withCleanUp(async (scope) => {
+  const [node] = createTestNodesOf(scope, programsOf(previousRelease), 1);
+  writeRecording(await record(node!, options['new-lines'] ? readRecording().results : {}));
+});

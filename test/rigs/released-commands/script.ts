@@ -1,4 +1,4 @@
-// The script that runs against every release, on one node. Add lines, but change none that a recording has.
+// The script that runs against the last release, on one node. Add lines, but change none that the recording has.
 
 export interface ScriptLine {
   /** For `sh`, in a directory with `manifests`. `$NODE` is the node's name. */

@@ -1,18 +1,15 @@
-// Runs a server and an agent of a release, and archives their data directories and a snapshot.
+// Runs a server and an agent of the last release, and archives their data directories and a snapshot.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { enterOwnHost } from '../../harness/own-host.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
-import { programsOf, releases } from '../../stacks/release.ts';
+import { previousRelease, programsOf } from '../../stacks/release.ts';
 import { contentsOf, populate } from '../../stacks/stored-data.ts';
-import { refuse } from '../program.ts';
 import { archiveOf, expectedFile, site, snapshotFile, withSite } from './site.ts';
 
-const release = releases.find(({ version }) => version === process.argv[2]);
-if (release === undefined) refuse(`name one of ${releases.map(({ version }) => version).join(', ')}`);
 requireRoot();
-const { balsad, balsactl } = programsOf(release);
+const { balsad, balsactl } = programsOf(previousRelease);
 await enterOwnHost(import.meta.url);
 
 // Nodes and RocksDB store the host's ID and name.
@@ -32,11 +29,11 @@ await withSite({ balsad: [...withHostName, ...balsad], balsactl }, async ({ serv
   await server.kubectl(['scale', 'deployment/web', '--replicas=0']);
   await eventually('one pod is left', async () => (await server.kubectl(['get', 'pods', '-o=name'])) === 'pod/db\n');
 
-  const { objects, history } = await contentsOf(server, release);
+  const { objects, history } = await contentsOf(server);
   await server.balsactlOutput('snapshot', 'save', snapshotFile);
   await agent.stop();
   for (const node of [agent, server]) await cutPower(node);
   writeFileSync(expectedFile, JSON.stringify({ recordedAt: Date.now(), objects, history }));
   const excludes = leftOut.map((pattern) => `--exclude=${pattern}`);
-  execFileSync('tar', ['--numeric-owner', ...excludes, '-cJf', archiveOf(release.version), '-C', site, '.']);
+  execFileSync('tar', ['--numeric-owner', ...excludes, '-cJf', archiveOf(previousRelease.version), '-C', site, '.']);
 });

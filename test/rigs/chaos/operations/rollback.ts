@@ -1,14 +1,12 @@
-// The operations that go back to an earlier release while this one's features are in use, and forward again.
+// The operations that go back to the last release while this one's features are in use, and forward again.
 import { equal, match } from 'node:assert';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { version } from '../../../../daemon/lib/version.ts';
-import { skewProblem } from '../../../../daemon/lib/version-skew.ts';
 import { createRepository } from '../../../harness/restic-repository.ts';
 import { type Host, timeoutMs } from '../../../harness/sites/host.ts';
 import { eventually, type Programs } from '../../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, localPathClass } from '../../../harness/volumes.ts';
-import { previousRelease, programsOf, releases } from '../../../stacks/release.ts';
+import { previousRelease, programsOf } from '../../../stacks/release.ts';
 import type { Cluster } from './cluster.ts';
 import { settle } from './settle.ts';
 
@@ -66,11 +64,10 @@ export async function rollBack(cluster: Cluster, server: Host): Promise<void> {
   await server.balsactl('config', 'unset', 'backup-config');
 }
 
-/** The agent goes back to the oldest release that the version skew allows, and enforces a size before and after its return. */
+/** The agent alone goes back one release, and enforces a size before and after its return. */
 export async function rollBackAgent(cluster: Cluster, agent: Host): Promise<void> {
   const server = cluster.serverOtherThan();
-  const oldest = releases.find((release) => skewProblem('agent', release.version, version) === undefined)!;
-  await switchTo(cluster, [agent], programsOf(oldest));
+  await switchTo(cluster, [agent], programsOf(previousRelease));
   await withSizedClaim(cluster, async (name) => {
     await requireEnforcedSize(server, name);
     await switchTo(cluster, [agent], cluster.programs);

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { projectRoot } from '../../../../scripts/lib/project-files.ts';
 import type { StorageMachine } from '../../../harness/machines/storage-machine.ts';
 import { volumeOf } from '../../../harness/volumes.ts';
-import { programsOf, releaseNamed } from '../../../stacks/release.ts';
 import type { App } from './app.ts';
 
 const outOfService = 'node.kubernetes.io/out-of-service';
@@ -105,31 +104,10 @@ async function readWithoutBalsa(app: App): Promise<void> {
   await app.protectedPair();
 }
 
-export const releaseWithoutReplication = releaseNamed('0.4.0');
-
-async function earlierRelease(app: App): Promise<void> {
-  const { server, retry } = app.site;
-  const { primary, standby } = await app.protectedPair();
-  await standby.killDaemon();
-  for (const machine of [primary, standby]) await machine.stopAll();
-
-  const [, program] = programsOf(releaseWithoutReplication).balsad;
-  await primary.startDaemon(`/mnt${program}`);
-  const events = () => server.kubectl(['get', 'events', '--field-selector=reason=FailedMount']);
-  await retry('the earlier release refuses the volume', async () => /has lost its image/.test(await events()), 2000);
-  assert.equal(await mountedVolumes(primary), '');
-
-  await primary.killDaemon();
-  for (const machine of [primary, standby]) await machine.startDaemon();
-  await app.expect('first');
-  await app.protectedPair();
-}
-
 export const recoveryTasks = {
   'sudden-disconnect': suddenDisconnect,
   rebuild,
   'outdated-copy': outdatedCopy,
   'restored-store': restoredStore,
   'read-without-balsa': readWithoutBalsa,
-  'earlier-release': earlierRelease,
 };

@@ -4,13 +4,12 @@
 import { errorMessage } from '../../../../daemon/lib/errors.ts';
 import { withCleanUp } from '../../../bench/common/clean-up.ts';
 import { systemdImage } from '../../../harness/machines/systemd-machine.ts';
-import { programsOf } from '../../../stacks/release.ts';
 import { finish, log, optionsOf, refuse } from '../../program.ts';
 import { enterSiteHost, ReplicationSite } from '../site.ts';
 import { App } from './app.ts';
 import { everydayTasks } from './everyday.ts';
 import { plannedTasks } from './planned-work.ts';
-import { recoveryTasks, releaseWithoutReplication } from './recoveries.ts';
+import { recoveryTasks } from './recoveries.ts';
 import { powerCutTasks, shutdownTasks } from './site-outages.ts';
 
 const { dist, out, only, timeout } = optionsOf('replication-tasks');
@@ -18,7 +17,6 @@ const all = { ...everydayTasks, ...plannedTasks, ...recoveryTasks, ...powerCutTa
 const tasks = Object.entries(all).filter(([name]) => only.test(name));
 const needsSystemd = ([name]: (typeof tasks)[number]): boolean => name in shutdownTasks;
 if (tasks.length === 0) refuse('--only matches no task');
-if (only.test('earlier-release')) programsOf(releaseWithoutReplication);
 if (tasks.some(needsSystemd)) systemdImage();
 await enterSiteHost(import.meta.url);
 
