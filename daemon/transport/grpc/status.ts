@@ -31,6 +31,9 @@ export class GrpcError extends Error {
   }
 }
 
+export const hasStatus = (error: unknown, ...statuses: readonly number[]): boolean =>
+  error instanceof GrpcError && statuses.includes(error.status);
+
 /** How a call ends: one of `grpcStatus`, and why. */
 export interface CallStatus {
   readonly status: number;
