@@ -51,7 +51,6 @@ t.test('an API server that does not see the certificate is passed over', async (
 
 const failures: [message: string, exitCode: number, RequestListener][] = [
   ['not allowed', exitCodes.forbidden, (_, response) => response.writeHead(403).end('not allowed')],
-  ['too old', exitCodes.refused, (_, response) => response.writeHead(404).end('404 page not found')],
   ['damaged', exitCodes.refused, (_, response) => response.write('{"code":400,"error":"damaged"}\n')],
   ['does not answer', exitCodes.unavailable, ({ socket }) => socket.destroy()],
   ['was lost', exitCodes.unavailable, ({ socket }, response) => response.write(' ', () => socket.end())],

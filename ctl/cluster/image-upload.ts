@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { apiError, isApiError } from '../../daemon/apimachinery/api-error.ts';
-import { askKubelet } from '../../daemon/control-api/images.ts';
+import { askForImages } from '../../daemon/control-api/images.ts';
 import { grpcStatusOf } from '../../daemon/rpc/grpc-status.ts';
 import { successful } from '../../daemon/rpc/rest-response.ts';
 import { type HttpRequest, openRequest, requestText } from '../../daemon/transport/http/client.ts';
@@ -56,7 +56,7 @@ function throughApiServer(server: ApiServer, node: string, name: string, grants:
         );
     });
   return {
-    answer: askKubelet(node, (path) => post(path).then(successful))
+    answer: askForImages(node, (path) => post(path).then(successful))
       .catch((error: unknown) => {
         throw isApiError(error) ? Object.assign(new Error(error.message), grpcStatusOf(error)) : error;
       })

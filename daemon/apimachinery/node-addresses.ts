@@ -37,6 +37,12 @@ export const internalIpsOf = (node: Node): string[] =>
     (ip) => isIP(ip) !== 0,
   );
 
+export function kubeletAddressOf(node: Node): { host: string; port: number } | undefined {
+  const [host] = internalIpsOf(node);
+  const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0;
+  return host !== undefined && port > 0 && port < 65_536 ? { host, port } : undefined;
+}
+
 /** The canonical addresses of these nodes, which no other host may claim. A node writes its own status, so one of each family counts. */
 export function addressesInUse(nodes: readonly Node[]): ReadonlySet<string> {
   const firstOfFamilies = (ips: string[]): string[] =>

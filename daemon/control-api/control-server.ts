@@ -68,9 +68,8 @@ import {
   streaming,
   unary,
 } from '../rpc/call-adapters.ts';
-import type { KubeletDialer } from '../rpc/kubelet-target.ts';
-import type { PeerAccess } from '../rpc/peer-control.ts';
-import type { RestCaller, RestEndpoint } from '../rpc/rest-caller.ts';
+import type { NodeAccess } from '../rpc/call-node.ts';
+import type { RestCaller } from '../rpc/rest-caller.ts';
 import { answerExchange, exchangeKeys } from '../secrets-encryption/key-exchange.ts';
 import { rotateSecretsKey, secretsStatus } from '../secrets-encryption/key-rotation.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
@@ -104,8 +103,7 @@ export interface ControlServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly tls: { readonly cert: string; readonly key: string; readonly clientCa: string; readonly renewals: Renewals };
   readonly filters: CallFilters;
-  /** The API's port and this server's credentials, for calls to other servers. */
-  readonly api: Pick<RestEndpoint, 'port' | 'tls'>;
+  readonly access: NodeAccess;
   readonly store: ClusterStore;
   /** Undefined on an external etcd. */
   readonly snapshots: RunningSchedule | undefined;
@@ -119,7 +117,6 @@ export interface ControlServerOptions {
   /** Undefined until the store has a quorum. */
   readonly settings?: () => ServerSettings | undefined;
   readonly sharedPlugins?: () => { remove(name: string): Promise<void> } | undefined;
-  readonly kubeletDialer?: KubeletDialer;
   readonly ownReport: ReportRouting['ownReport'];
   readonly runVolumeJob: RunVolumeJob;
   readonly trashOfNodes: (client: ApiClient) => NodeTrash;
@@ -148,12 +145,6 @@ async function* podLogs(caller: RestCaller, request: LogsRequest, signal: AbortS
   const { body } = await caller.stream({ method: 'GET', path, query, accept: '*/*', signal });
   for await (const chunk of body) yield chunk as Buffer;
 }
-
-const peersOf = ({ listen, api }: ControlServerOptions): PeerAccess => ({
-  port: listen.port,
-  apiPort: api.port,
-  tls: api.tls,
-});
 
 function removalOf(options: ControlServerOptions): NodeRemoval {
   const started = options.removal();
@@ -194,10 +185,9 @@ function controlHandlers(options: ControlServerOptions): Handlers<ControlService
     logs: streaming(async function* (caller, request, signal) {
       for await (const chunk of podLogs(caller, request, signal)) yield { chunk };
     }),
-    keptLogs: unary((caller, request) => {
-      const { kubeletDialer, api } = options;
-      return collectKeptLogs(caller, request, { client: removalOf(options).client, kubeletDialer, tls: api.tls });
-    }),
+    keptLogs: unary((caller, request) =>
+      collectKeptLogs(caller, request, { client: removalOf(options).client, access: options.access }),
+    ),
     createToken: unary(async (caller, { role, ttlSeconds, description }) => {
       refuseOnTestCluster(store, 'join port');
       if (role === 'server') requireHiddenFromEtcd(options);
@@ -262,7 +252,7 @@ function caHandlers(options: ControlServerOptions): Handlers<AuthoritiesService>
     rotate: streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>(
       (caller, { force }, signal) => {
         const own = ownServer();
-        const send = stepSender(own, peersOf(options));
+        const send = stepSender(own, options.access);
         return rotateCas({ client: own.client, caller, store, send, force, signal });
       },
       { onlyAdministrators: 'rotate the CAs', outlivesCredential: true },
@@ -297,7 +287,7 @@ const imageHandlers: Handlers<ImagesService> = {
 
 function secretsEncryptionHandlers(options: ControlServerOptions): Handlers<SecretsEncryptionService> {
   const { store, secretsKeys: keys } = options;
-  const exchange = exchangeKeys(keys, store.memberId, peersOf(options));
+  const exchange = exchangeKeys(keys, store.memberId, options.access);
   const encryption = { store: store.store, keys, exchange };
   const manageKeys = 'manage the keys of Secrets';
   return {
@@ -356,8 +346,7 @@ function settingsHandlers(options: ControlServerOptions): Handlers<SettingsServi
 const routingOf = (options: ControlServerOptions): Omit<ReportRouting, 'ownReport'> => ({
   ownName: options.config.nodeName,
   store: options.store.store,
-  peers: peersOf(options),
-  kubeletDialer: options.kubeletDialer,
+  access: options.access,
 });
 
 const supportHandlers = (options: ControlServerOptions): Handlers<SupportService> => ({

@@ -21,7 +21,7 @@ const requests: Partial<Record<DryRunRequest_Verb, Pick<RestRequest, 'method' | 
 /** A deletion with a body takes its options from the body alone. */
 const deleteOptions = JSON.stringify({ kind: 'DeleteOptions', apiVersion: 'v1', dryRun: ['All'] });
 
-/** compat(0.2.0): A method of its own, because an older server would ignore a new field of `Patch` or `Delete`, and write. */
+/** A method of its own, because a server that ignored a field of `Patch` or `Delete` would write. */
 export async function dryRun(caller: RestCaller, request: DryRunRequest): Promise<WriteResponse> {
   const how = requests[request.verb];
   if (how === undefined) throw apiError('BadRequest', 'verb: create, delete or a type of patch');

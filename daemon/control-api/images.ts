@@ -7,8 +7,8 @@ import type {
 } from '../../proto/generated/balsa/control/v1/images.ts';
 import { apiError } from '../apimachinery/api-error.ts';
 import { type ControlCall, firstRequest } from '../rpc/call-adapters.ts';
-import type { RestCaller, RestRequest } from '../rpc/rest-caller.ts';
-import { boundedText, isUnknownPath, lostMessage, type RestResponse } from '../rpc/rest-response.ts';
+import { kubeletProxyPath, type RestCaller, type RestRequest } from '../rpc/rest-caller.ts';
+import { boundedText, lostMessage, type RestResponse } from '../rpc/rest-response.ts';
 
 /** A kubelet waits as long for containerd on a slow disk. */
 const timeoutMinutes = 10;
@@ -36,16 +36,12 @@ async function firstLine(body: RestResponse['body']): Promise<string> {
   return text.slice(0, end);
 }
 
-/** Asks through the API's proxy, which authorizes the caller. `send` is called at once. */
-export async function askKubelet(node: string, send: (path: string) => Promise<RestResponse>): Promise<ImagesResponse> {
-  if (!/^[a-z0-9][a-z0-9.-]*$/.test(node))
-    throw apiError('BadRequest', `${JSON.stringify(node)} is not the name of a node`);
-  const path = `/api/v1/nodes/${node}/proxy/images`;
-  const { body } = await send(path).catch((error: unknown) => {
-    if (isUnknownPath(error))
-      throw apiError('BadRequest', "this node's balsad is too old to manage images: upgrade it");
-    throw error;
-  });
+/** Sends a request to a kubelet's `/images`, and reads the answer. `send` is called at once. */
+export async function askForImages(
+  node: string,
+  send: (path: string) => Promise<RestResponse>,
+): Promise<ImagesResponse> {
+  const { body } = await send(kubeletProxyPath(node, 'images'));
   const { images = [], supportsGrants = false, code, error } = JSON.parse(await firstLine(body)) as KubeletAnswer;
   if (error !== undefined) throw apiError('', error, undefined, code);
   return {
@@ -61,7 +57,7 @@ export async function askKubelet(node: string, send: (path: string) => Promise<R
 
 function askInTime(caller: RestCaller, node: string, request: Omit<RestRequest, 'path'>): Promise<ImagesResponse> {
   const signal = AbortSignal.timeout(timeoutMinutes * 60_000);
-  return askKubelet(node, (path) => caller.stream({ ...request, path, signal })).catch((error: unknown) => {
+  return askForImages(node, (path) => caller.stream({ ...request, path, signal })).catch((error: unknown) => {
     if (!signal.aborted) throw error;
     throw apiError('ServiceUnavailable', `the node did not answer within ${timeoutMinutes} minutes`);
   });
@@ -86,5 +82,5 @@ export async function importImages(
   const upload = Readable.from(chunks(), { objectMode: false });
   const query = { name: name || undefined, grants: grants.join() || undefined };
   const request = { method: 'POST', query, upload, signal: call.signal } as const;
-  await call.send(await askKubelet(node, (path) => caller.stream({ ...request, path })));
+  await call.send(await askForImages(node, (path) => caller.stream({ ...request, path })));
 }

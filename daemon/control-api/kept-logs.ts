@@ -1,18 +1,20 @@
 // Collects from the nodes the logs that they have kept of a namespace's deleted pods.
 
-import { type KeptLog, KeptLogsRequest, KeptLogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { apiError } from '../apimachinery/api-error.ts';
+import {
+  ControlService,
+  type KeptLog,
+  type KeptLogsRequest,
+  type KeptLogsResponse,
+} from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiError, unlessNotFound } from '../apimachinery/api-error.ts';
 import type { HistoryPage } from '../apimachinery/balsa/history.ts';
-import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { SelfSubjectAccessReview } from '../apimachinery/types/authorization-v1.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { namespaces, nodes } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { isSilent } from '../node-loss/rules/node-loss.ts';
-import { postToAgent } from '../rpc/administrator-route.ts';
-import type { KubeletDialer } from '../rpc/kubelet-target.ts';
-import type { PeerAccess } from '../rpc/peer-control.ts';
+import { callNode, type NodeAccess } from '../rpc/call-node.ts';
 import type { RestCaller } from '../rpc/rest-caller.ts';
 import { confirmedByHistory } from './kept-log-history.ts';
 
@@ -25,8 +27,7 @@ const maxTextLength = 16 << 10;
 export interface KeptLogSources {
   /** The administrator's. */
   readonly client: ApiClient;
-  readonly kubeletDialer: KubeletDialer | undefined;
-  readonly tls: PeerAccess['tls'];
+  readonly access: NodeAccess;
 }
 
 async function requireLogAccess(caller: RestCaller, { namespace, pod }: KeptLogsRequest): Promise<void> {
@@ -47,20 +48,13 @@ async function requireLogAccess(caller: RestCaller, { namespace, pod }: KeptLogs
     );
 }
 
-async function askNode(node: Node, namespace: string, { kubeletDialer, tls }: KeptLogSources): Promise<KeptLog[]> {
-  const name = node.metadata.name ?? '';
-  const [host] = internalIpsOf(node);
-  const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port;
-  if (host === undefined || !port || isSilent(node)) throw new Error('it does not answer');
+async function askNode(node: Node, namespace: string, access: NodeAccess): Promise<KeptLog[]> {
+  if (isSilent(node)) throw new Error('it does not answer');
 
-  const target = { host, port, dialer: kubeletDialer?.(name, { host, port }), timeoutMs: nodeTimeoutMs };
-  const reply = await postToAgent(
-    { ...target, path: '/kept-logs', body: KeptLogsRequest.encode({ namespace, pod: '' }).finish() },
-    tls,
-  );
-  // compat(0.4.0): Such a node keeps none.
-  const logs = reply === undefined ? [] : KeptLogsResponse.decode(reply).logs;
-  return logs.map((log) => ({ ...log, node: name, text: log.text.slice(-maxTextLength) }));
+  const asking = callNode(access, node, ControlService.keptLogs, { namespace, pod: '' }, { timeoutMs: nodeTimeoutMs });
+  // A simulated node keeps no logs, and has no such route.
+  const logs = (await unlessNotFound(asking))?.logs ?? [];
+  return logs.map((log) => ({ ...log, node: node.metadata.name ?? '', text: log.text.slice(-maxTextLength) }));
 }
 
 export async function collectKeptLogs(
@@ -81,7 +75,7 @@ export async function collectKeptLogs(
   const askNext = async (): Promise<void> => {
     for (let node = waiting.pop(); node !== undefined; node = waiting.pop())
       try {
-        const claimed = (await askNode(node, request.namespace, sources))
+        const claimed = (await askNode(node, request.namespace, sources.access))
           .filter(({ pod }) => ['', pod].includes(request.pod))
           .slice(0, maxLogs);
         const logs = await confirmedByHistory(claimed, namespace, readHistory);

@@ -1,7 +1,7 @@
 // Takes each control call through authentication, authorization, the memory budgets and audit, and then runs its method.
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { type ApiError, apiError } from '../apimachinery/api-error.ts';
+import { ApiError, apiError } from '../apimachinery/api-error.ts';
 import type { AuthenticatedCall, CallFilters, CallRecord } from '../apimachinery/balsa/call-filters.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -13,12 +13,13 @@ import {
   type MethodDefinition,
   requireAdministrator,
 } from '../rpc/call-adapters.ts';
-import { httpCodeOf, statusOfFailure } from '../rpc/call-status.ts';
+import { grpcStatusOf, httpCodeOf } from '../rpc/grpc-status.ts';
 import { inProcessCaller } from '../rpc/rest-caller.ts';
+import { StoreError } from '../store/store.ts';
 import { clientAddressOf } from '../transport/client-address.ts';
 import type { OnDemandMethod } from '../transport/grpc/server.ts';
 import type { ServerCall } from '../transport/grpc/server-call.ts';
-import { grpcStatus } from '../transport/grpc/status.ts';
+import { type CallStatus, GrpcError, grpcStatus } from '../transport/grpc/status.ts';
 import { type Headers, valuesOf } from '../transport/http2/headers.ts';
 import { CallMemory } from './call-memory.ts';
 
@@ -27,6 +28,14 @@ const credentialCheckMs = 1000;
 interface ServeOptions {
   readonly filters: CallFilters;
   readonly logger: Logger;
+}
+
+function statusOfFailure(error: unknown, logger: Logger): CallStatus {
+  if (error instanceof ApiError) return { status: grpcStatusOf(error).code, message: error.message };
+  if (error instanceof GrpcError || error instanceof StoreError)
+    return { status: grpcStatus.failedPrecondition, message: error.message.replace(/^etcdserver: /, '') };
+  logger.error({ err: error }, 'a control call failed');
+  return { status: grpcStatus.internal, message: errorMessage(error) };
 }
 
 type Method = MethodDefinition<object, object> & ControlMethod<object, object>;

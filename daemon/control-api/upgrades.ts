@@ -1,9 +1,8 @@
-import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import {
   UpgradeStep_Action as Action,
-  NodeRelease,
+  type NodeRelease,
   type UpgradeStep,
-  UpgradesClient,
+  UpgradesService,
 } from '../../proto/generated/balsa/control/v1/upgrades.ts';
 import { apiError } from '../apimachinery/api-error.ts';
 import { duplicateConditionOf } from '../apimachinery/balsa/duplicate-node.ts';
@@ -11,24 +10,21 @@ import { wireguardFailureOf } from '../apimachinery/balsa/network-encryption.ts'
 import { brokenPathsOf } from '../apimachinery/balsa/pod-network.ts';
 import { findCondition } from '../apimachinery/conditions.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
-import { findAgent, findNode, type KubeletDialer } from '../rpc/kubelet-target.ts';
-import { callPeer, type PeerAccess } from '../rpc/peer-control.ts';
+import { callNode, findNode, isServer, locateNode, type NodeAccess } from '../rpc/call-node.ts';
 import { failingChecks } from '../rpc/readiness.ts';
 import type { RestCaller } from '../rpc/rest-caller.ts';
-import type { Member, Store } from '../store/store.ts';
-import { sendToAgent, tooOld } from '../upgrade/agent-route.ts';
+import type { Store } from '../store/store.ts';
 import { type NodeUpgrader, stepTimeoutMs } from '../upgrade/node-upgrader.ts';
 
 export interface UpgradeRouting {
   readonly ownName: string;
   readonly upgrader: NodeUpgrader;
   readonly store: Store;
-  readonly peers: PeerAccess;
-  readonly kubeletDialer: KubeletDialer | undefined;
+  readonly access: NodeAccess;
 }
 
 /**
- * compat(0.2.0): Returns only the problems that earlier releases also count. The node itself names its failing components, and a
+ * Returns the problems of a Node that could be its release's. The node itself names its failing components, and a
  * shortage or another network's condition says nothing about a release.
  */
 export function problemsOf(node: Node | undefined): string[] {
@@ -55,27 +51,6 @@ async function onThisServer(
   return { ...reply, problems: [...failing, ...errors, ...problemsOf(node)] };
 }
 
-async function onPeer(member: Member, peers: PeerAccess, step: UpgradeStep): Promise<NodeRelease> {
-  const deadline = Date.now() + stepTimeoutMs(step);
-  try {
-    return await callPeer<UpgradesClient, NodeRelease>(member, peers, UpgradesClient, (client, done) =>
-      client.step({ ...step, forwarded: true }, new Metadata(), { deadline }, done),
-    );
-  } catch (error) {
-    const { code, details, message } = error as ServiceError;
-    // compat(0.1.1)
-    if (code === status.UNIMPLEMENTED)
-      return NodeRelease.create({ ...tooOld, problems: [`${tooOld.refusal}: upgrade this server first`] });
-    throw apiError(code === status.INVALID_ARGUMENT ? 'BadRequest' : 'ServiceUnavailable', details ?? message);
-  }
-}
-
-async function onAgent(routing: UpgradeRouting, caller: RestCaller, step: UpgradeStep): Promise<NodeRelease> {
-  const { node, target } = await findAgent(caller, step.node, routing.kubeletDialer);
-  const reply = await sendToAgent(target, routing.peers.tls, step);
-  return { ...reply, problems: [...reply.problems, ...problemsOf(node)] };
-}
-
 /** Takes an administrator's step to its node, and adds what the cluster knows of that node's health. */
 export async function routeUpgradeStep(
   routing: UpgradeRouting,
@@ -84,6 +59,8 @@ export async function routeUpgradeStep(
 ): Promise<NodeRelease> {
   if (step.node === '') throw apiError('BadRequest', 'node: a name is required');
   if (step.node === routing.ownName || step.forwarded) return onThisServer(routing, caller, step);
-  const member = (await routing.store.members()).find(({ name }) => name === step.node);
-  return member === undefined ? onAgent(routing, caller, step) : onPeer(member, routing.peers, step);
+
+  const node = await locateNode(routing.store, caller, step.node);
+  const reply = await callNode(routing.access, node, UpgradesService.step, step, { timeoutMs: stepTimeoutMs(step) });
+  return isServer(node) ? reply : { ...reply, problems: [...reply.problems, ...problemsOf(node)] };
 }

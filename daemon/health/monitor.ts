@@ -1,13 +1,12 @@
 // Runs the rules inside a server, when the notifier or a scrape of the metrics asks. Only the leader judges objects.
-import { Metadata } from '@grpc/grpc-js';
-import { ControlClient, type StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { ControlService, type StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { isApiError } from '../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { pollUntil } from '../lib/retry.ts';
-import { callPeer, type PeerAccess } from '../rpc/peer-control.ts';
+import { callNode, type NodeAccess } from '../rpc/call-node.ts';
 import type { RestCaller } from '../rpc/rest-caller.ts';
 import { judgeCluster, type ListSource, type Verdict } from './judge.ts';
 import type { ServerFacts, Source } from './rule.ts';
@@ -59,22 +58,23 @@ export interface MonitorOptions {
   readonly server: Server;
   /** An administrator within this process. */
   readonly caller: RestCaller;
-  readonly peers: PeerAccess;
+  readonly access: NodeAccess;
   /** Undefined unless the leader's components run. */
   readonly objects: ListSource | undefined;
 }
 
 export type Observe = () => Promise<Verdict & { readonly facts: ServerFacts }>;
 
-export async function observe({ server, caller, peers, objects }: MonitorOptions): ReturnType<Observe> {
+export async function observe({ server, caller, access, objects }: MonitorOptions): ReturnType<Observe> {
   const list = objects ?? (() => Promise.reject(new Error("the leader's components do not run")));
   const { reply, judgement } = await serverStatus(server, caller, {}, list);
   const answers = new Map([[reply.store!.memberId, reply]]);
   const ask = async (member: StatusResponse['members'][number]): Promise<void> => {
-    const answer = await callPeer<ControlClient, StatusResponse>(member, peers, ControlClient, (client, done) =>
-      client.status({ withoutWorkloads: true }, new Metadata(), { deadline: Date.now() + peerTimeoutMs }, done),
+    const request = { withoutWorkloads: true };
+    answers.set(
+      member.id,
+      await callNode(access, member, ControlService.status, request, { timeoutMs: peerTimeoutMs }),
     );
-    answers.set(member.id, answer);
   };
   // The rules report a member without an answer.
   await Promise.allSettled(reply.members.filter(({ id }) => !answers.has(id)).map(ask));

@@ -78,8 +78,8 @@ export function startHealthMonitor(
 ): Observe {
   const server = serverOf(store.running, { config, node, state });
   const caller = administratorCaller('system:balsa-health', state);
-  const peers = { port: config.controlPort, apiPort: config.apiPort, tls: ownApi(config, pki).tls };
-  return () => observe({ server, caller, peers, objects: state.leaderObjects });
+  const access = { tls: clientTlsOf(pki, pki.leaves.admin), config };
+  return () => observe({ server, caller, access, objects: state.leaderObjects });
 }
 
 export function startEarlyControl(
@@ -115,7 +115,11 @@ export function startEarlyControl(
       clientCa: () => pki.cas.ca.cert,
       renewals: () => pki.renewals,
     }),
-    api: ownApi(config, pki),
+    access: {
+      tls: clientTlsOf(pki, pki.leaves.admin),
+      config,
+      kubeletDialer: (name, address) => state.kubeletDialer?.(name, address),
+    },
     store: needs.store.running,
     rotation: needs.certificates.rotation,
     filters,
@@ -123,7 +127,6 @@ export function startEarlyControl(
     components: server.components,
     settings: () => state.serverSettings,
     sharedPlugins: () => state.sharedPlugins,
-    kubeletDialer: (name, address) => state.kubeletDialer?.(name, address),
     ownReport: (request) => reportOf({ config, env: process.env, components: node.components }, request),
     trashOfNodes: (client) =>
       trashOfNodes(pki, client, (name, address) => {

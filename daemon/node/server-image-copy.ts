@@ -1,7 +1,7 @@
 // Lists and copies the images of nodes for a node's removal. This module is loaded only then.
 import { Readable } from 'node:stream';
 import type { NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
-import { askKubelet } from '../control-api/images.ts';
+import { askForImages } from '../control-api/images.ts';
 import { readRemoteImage, verifiedArchive } from '../kubelet/images/sharing/verified-archive.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
 import type { ImageTransfer } from '../membership/drain/only-images.ts';
@@ -18,7 +18,7 @@ const callerOn = (api: Api) => inProcessCaller(administrator, () => api.connect(
 
 export async function listImagesOn(api: Api, node: string, outer: AbortSignal): Promise<NodeImage[]> {
   const signal = withTimeout(outer, answerTimeoutMs);
-  return (await askKubelet(node, (path) => callerOn(api).stream({ method: 'GET', path, signal }))).images;
+  return (await askForImages(node, (path) => callerOn(api).stream({ method: 'GET', path, signal }))).images;
 }
 
 /** Passes the image through this server, which checks every blob against the build that was asked for. */
@@ -37,7 +37,7 @@ export async function copyImage(api: Api, { name, ids, from, to }: ImageTransfer
     const upload = Readable.from(verifiedArchive(name, image, fetchBlob), { objectMode: false });
     upload.on('error', (error) => ended.abort(error));
 
-    const { images } = await askKubelet(to, (path) => callerOn(api).stream({ method: 'POST', path, upload, signal }));
+    const { images } = await askForImages(to, (path) => callerOn(api).stream({ method: 'POST', path, upload, signal }));
     if (!images.some((one) => one.name === name && one.imported)) throw new Error(`${to} does not list it`);
   } catch (error) {
     throw signal.aborted ? signal.reason : error;

@@ -5,7 +5,7 @@ import { nodeNameOf } from '../api/authorization/node.ts';
 import type { ServingApi } from '../api/filters/call-filters.ts';
 import { credentialsOf } from '../api/filters/request-attributes.ts';
 import type { Exchange } from '../api/http/exchange.ts';
-import { apiError, isApiError } from '../apimachinery/api-error.ts';
+import { apiError, isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
 import type { CallRecord } from '../apimachinery/balsa/call-filters.ts';
 import {
   catalogKey,
@@ -25,8 +25,7 @@ import { anyone, secretGrant } from '../kubelet/images/pull-records.ts';
 import { imagesOfPod } from '../kubelet/images/reference.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { inProcessCaller } from '../rpc/rest-caller.ts';
-import { isUnknownPath } from '../rpc/rest-response.ts';
+import { inProcessCaller, kubeletProxyPath } from '../rpc/rest-caller.ts';
 import { textChunks } from '../transport/http/client.ts';
 import { administrator } from './identities.ts';
 
@@ -47,21 +46,9 @@ const offerTimeoutMs = 3000;
 const maxRequestsPerNode = 32;
 const requestsInFlight = new Map<string, number>();
 
-function ifNotFound(error: unknown): undefined {
-  if (isApiError(error, 'NotFound')) return undefined;
-  throw error;
-}
-
 export async function askImageSource({ api, signal }: ImageSourceAccess, node: string, query: Record<string, string>) {
-  if (!/^[a-z0-9][a-z0-9.-]*$/.test(node)) throw apiError('BadRequest', 'the source is not the name of a node');
   const caller = inProcessCaller(administrator, () => api.connect({ user: administrator }));
-  try {
-    return (await caller.stream({ method: 'GET', path: `/api/v1/nodes/${node}/proxy/image-source`, query, signal }))
-      .body;
-  } catch (error) {
-    // compat(0.4.0)
-    throw isUnknownPath(error) ? new Error('its balsad is too old to send images: upgrade it') : error;
-  }
+  return (await caller.stream({ method: 'GET', path: kubeletProxyPath(node, 'image-source'), query, signal })).body;
 }
 
 export async function offerOf(relay: ImageSourceAccess, node: string, image: string): Promise<ImageOffer | undefined> {
@@ -77,7 +64,7 @@ export async function offerOf(relay: ImageSourceAccess, node: string, image: str
 /** Returns the pod's grants. Throws unless the pod is bound to the node and uses the image. */
 async function authorize({ client }: Relay, node: string, query: ImageQuery): Promise<string[]> {
   const namespace = String(query.pod?.namespace);
-  const pod = await client.get(pods, { namespace, name: String(query.pod?.name) }).catch(ifNotFound);
+  const pod = await unlessNotFound(client.get(pods, { namespace, name: String(query.pod?.name) }));
   // A node writes its own mirror pods, and could name any image in them.
   if (pod?.spec.nodeName !== node || isMirrorPod(pod) || !imagesOfPod(pod).includes(query.image))
     throw apiError('Forbidden', 'a node gets only the images of the pods that are bound to it');
@@ -86,7 +73,7 @@ async function authorize({ client }: Relay, node: string, query: ImageQuery): Pr
   // The hash of a login proves that the node knows it. The UID of a Secret proves nothing, so it is read here.
   const grants = [anyone, ...query.logins.filter((login) => /^(auth|node):/.test(login))];
   for (const { name } of pod.spec.imagePullSecrets ?? []) {
-    const secret = name ? await client.get(secrets, { namespace, name }).catch(ifNotFound) : undefined;
+    const secret = name ? await unlessNotFound(client.get(secrets, { namespace, name })) : undefined;
     if (secret?.metadata.uid) grants.push(secretGrant(secret.metadata.uid));
   }
   return grants;
@@ -105,7 +92,7 @@ async function find(relay: Relay, node: string, query: ImageQuery, grants: strin
     ),
     offerOf: (other: string) => offerOf({ ...relay, signal: withTimeout(signal, offerTimeoutMs) }, other, image),
   };
-  const catalog = (await client.get(configmaps, importCatalog).catch(ifNotFound))?.data ?? {};
+  const catalog = (await unlessNotFound(client.get(configmaps, importCatalog)))?.data ?? {};
   const entry = (key: string): RecordedImport | undefined => (catalog[key] ? JSON.parse(catalog[key]) : undefined);
   const toAll = entry(catalogKey(image, architecture));
   const partial = entry(partialImportKey(image, architecture));

@@ -1,3 +1,4 @@
+import { kubeletAddressOf } from '../apimachinery/node-addresses.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { isExternal } from '../external-etcd/cluster-store.ts';
@@ -7,7 +8,7 @@ import type { Stoppable } from '../lib/components/component.ts';
 import { requestText } from '../transport/http/client.ts';
 import { type Kubelets, replicateOnDemand } from '../volumes/entries/leader/index.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
-import { kubeletAddressOf, probeMachine } from './server-node-loss.ts';
+import { probeMachine } from './server-node-loss.ts';
 
 /** Includes a SYN that the kernel repeats. A primary that is alive also has this long to outdate its peer. */
 const probeTimeoutMs = 2000;

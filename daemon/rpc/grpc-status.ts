@@ -1,21 +1,27 @@
-import { status } from '@grpc/grpc-js';
 import type { ApiError } from '../apimachinery/api-error.ts';
+import { grpcStatus } from '../transport/grpc/status.ts';
 
-/** HTTP status of the Kubernetes API to the gRPC code that means the same. */
-const grpcCodes: Readonly<Record<number, status>> = {
-  400: status.INVALID_ARGUMENT,
-  401: status.UNAUTHENTICATED,
-  403: status.PERMISSION_DENIED,
-  404: status.NOT_FOUND,
-  409: status.ABORTED,
-  410: status.OUT_OF_RANGE,
-  422: status.INVALID_ARGUMENT,
-  429: status.RESOURCE_EXHAUSTED,
-  503: status.UNAVAILABLE,
-  504: status.DEADLINE_EXCEEDED,
-};
+/** Each gRPC status, its HTTP status in the audit log, and the statuses of the Kubernetes API that become it. */
+const statuses: readonly { grpc: number; audited: number; from?: readonly number[] }[] = [
+  { grpc: grpcStatus.ok, audited: 200 },
+  { grpc: grpcStatus.cancelled, audited: 499 },
+  { grpc: grpcStatus.invalidArgument, audited: 400, from: [400, 422] },
+  { grpc: grpcStatus.deadlineExceeded, audited: 504, from: [504] },
+  { grpc: grpcStatus.notFound, audited: 404, from: [404] },
+  { grpc: grpcStatus.alreadyExists, audited: 409 },
+  { grpc: grpcStatus.permissionDenied, audited: 403, from: [403] },
+  { grpc: grpcStatus.resourceExhausted, audited: 429, from: [429] },
+  { grpc: grpcStatus.failedPrecondition, audited: 400 },
+  { grpc: grpcStatus.aborted, audited: 409, from: [409] },
+  { grpc: grpcStatus.outOfRange, audited: 410, from: [410] },
+  { grpc: grpcStatus.unimplemented, audited: 501 },
+  { grpc: grpcStatus.unavailable, audited: 503, from: [503] },
+  { grpc: grpcStatus.unauthenticated, audited: 401, from: [401] },
+];
 
-export const grpcStatusOf = (error: ApiError): { code: status; details: string } => ({
-  code: grpcCodes[error.code] ?? status.UNKNOWN,
+export const grpcStatusOf = (error: ApiError): { code: number; details: string } => ({
+  code: statuses.find(({ from }) => from?.includes(error.code))?.grpc ?? grpcStatus.unknown,
   details: error.message,
 });
+
+export const httpCodeOf = (status: number): number => statuses.find(({ grpc }) => grpc === status)?.audited ?? 500;

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { unescape as unescaped } from 'node:querystring';
 import { text } from 'node:stream/consumers';
-import { ApiError, apiError, isApiError } from '../apimachinery/api-error.ts';
+import { ApiError, apiError } from '../apimachinery/api-error.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { textChunks } from '../transport/http/client.ts';
@@ -56,9 +56,6 @@ export async function failure(response: IncomingMessage): Promise<ApiError> {
   }
   return apiError('', body.trim() || `HTTP ${response.statusCode}`, undefined, response.statusCode ?? 500);
 }
-
-/** Whether a kubelet behind the API's proxy lacks the path. The API's own 404, as for a missing Node, has a reason. */
-export const isUnknownPath = (error: unknown): boolean => isApiError(error, '') && error.code === 404;
 
 /** Throws ApiError unless the status is 2xx. */
 export async function successful(response: IncomingMessage): Promise<RestResponse> {

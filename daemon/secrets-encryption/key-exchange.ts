@@ -1,11 +1,10 @@
-import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import {
   type ExchangeKeysRequest,
   type ExchangeKeysResponse,
-  SecretsEncryptionClient,
+  SecretsEncryptionService,
 } from '../../proto/generated/balsa/control/v1/secrets.ts';
-import { apiError } from '../apimachinery/api-error.ts';
-import { callPeer, type PeerAccess } from '../rpc/peer-control.ts';
+import { type ApiError, apiError } from '../apimachinery/api-error.ts';
+import { callNode, type NodeAccess } from '../rpc/call-node.ts';
 import type { Member } from '../store/store.ts';
 import { type KeySet, parseKeySet } from './key-set.ts';
 import type { SecretsKeys } from './secrets-keys.ts';
@@ -27,17 +26,13 @@ export function answerExchange(own: SecretsKeys, ownId: bigint, request: Exchang
   return { keys: JSON.stringify(own.set), hasProviderConfig: own.hasProviderConfig };
 }
 
-function failureOf({ name }: Member, { code, details }: ServiceError): Error {
-  // compat(0.1.0)
-  if (code === status.UNIMPLEMENTED) return new Error(`${name} is too old to read encrypted Secrets: upgrade it`);
-  const isDown = code === status.UNAVAILABLE || code === status.DEADLINE_EXCEEDED;
-  return new Error(
-    isDown ? `${name} does not answer: start it, or remove it with balsactl member remove` : `${name}: ${details}`,
-  );
+function failureOf({ name }: Member, { reason, message }: ApiError): Error {
+  if (reason !== 'ServiceUnavailable') return new Error(`${name}: ${message}`);
+  return new Error(`${name} does not answer: start it, or remove it with balsactl member remove`);
 }
 
 /** Reaches the other servers through their control API. */
-export function exchangeKeys(own: SecretsKeys, ownId: bigint, access: PeerAccess): KeyExchange {
+export function exchangeKeys(own: SecretsKeys, ownId: bigint, access: NodeAccess): KeyExchange {
   return async (member, keys) => {
     if (member.name === '')
       throw new Error(`the member ${member.id.toString(16)} has not finished joining: wait, or remove it`);
@@ -45,12 +40,9 @@ export function exchangeKeys(own: SecretsKeys, ownId: bigint, access: PeerAccess
     const reply =
       member.id === ownId
         ? answerExchange(own, ownId, request)
-        : await callPeer<SecretsEncryptionClient, ExchangeKeysResponse>(
-            member,
-            access,
-            SecretsEncryptionClient,
-            (client, done) => client.exchangeKeys(request, new Metadata(), { deadline: Date.now() + timeoutMs }, done),
-          ).catch((error: ServiceError) => Promise.reject(failureOf(member, error)));
+        : await callNode(access, member, SecretsEncryptionService.exchangeKeys, request, { timeoutMs }).catch(
+            (error: ApiError) => Promise.reject(failureOf(member, error)),
+          );
     return { keys: parseKeySet(reply.keys, `the keys of ${member.name}`), hasProviderConfig: reply.hasProviderConfig };
   };
 }

@@ -1,17 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import * as fc from 'fast-check';
 import t, { type Test } from 'tap';
-import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
-import { loadOrCreatePki } from '../pki/pki.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { aesCbc, identityTransformer, Keyring } from '../store/encryption/transformer.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { overlayStore } from '../store/overlay-store.ts';
 import type { Member, Store } from '../store/store.ts';
-import { exchangeKeys, type KeyExchange } from './key-exchange.ts';
+import type { KeyExchange } from './key-exchange.ts';
 import { keyFileOf } from './key-file.ts';
 import { rotateSecretsKey } from './key-rotation.ts';
 import { type KeySet, mergeKeys, noKeys } from './key-set.ts';
@@ -130,22 +127,6 @@ t.test('a damaged key file is refused, without being quoted', async (t) => {
     writeFileSync(keyFileOf(join(directory, 'n0')), text);
     t.throws(() => restart(0), message);
   }
-});
-
-t.test('a server without this service is too old', async (t) => {
-  const config = configFromArguments([`--data-dir=${t.testdir()}`, '--node-name=n0', '--node-ip=127.0.0.1']);
-  const { cas, leaves } = await loadOrCreatePki(config);
-  const pair = { cert_chain: Buffer.from(leaves.control.cert), private_key: Buffer.from(leaves.control.key) };
-  const old = new Server();
-  const port = await new Promise<number>((resolve) =>
-    old.bindAsync('127.0.0.1:0', ServerCredentials.createSsl(null, [pair]), (_, bound) => resolve(bound)),
-  );
-  t.teardown(() => old.forceShutdown());
-  const exchange = exchangeKeys(new SecretsKeys(config), 0n, {
-    port,
-    tls: { ca: cas.ca.cert, ...leaves.admin },
-  });
-  await t.rejects(exchange(memberOf(1)), /n1 is too old/);
 });
 
 t.test('merging keys is commutative, associative and idempotent', async (t) => {

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { Metadata } from '@grpc/grpc-js';
-import { ControlClient, type StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { ControlService } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { Config } from '../config/options.ts';
 import { claimDataFormat } from '../data-directory/data-format.ts';
 import { refuseRemoved } from '../data-directory/left-cluster.ts';
@@ -11,7 +10,7 @@ import { hostOf, httpsUrl } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { serverNameFor } from '../lib/tls-server-names.ts';
 import { readCa, readPair } from '../pki/pki.ts';
-import { callPeer, type PeerAccess } from '../rpc/peer-control.ts';
+import { callNode, type NodeAccess } from '../rpc/call-node.ts';
 import type { RunningStore } from '../store/embedded/embedded.ts';
 import { isEmptyStore } from '../store/is-empty.ts';
 import { snapshotLabel } from '../store/snapshot/snapshot-file.ts';
@@ -37,12 +36,12 @@ export interface ClusterReset {
   readonly removed: readonly string[];
 }
 
-/** Whether a server shows a certificate of another CA. grpc-js reports that only as text. */
-async function hasOtherCa({ peerUrls: [url] }: Member, { port, apiPort = port, tls }: PeerAccess): Promise<boolean> {
+/** Whether a server shows a certificate of another CA. */
+async function hasOtherCa({ peerUrls: [url] }: Member, { config, tls }: NodeAccess): Promise<boolean> {
   if (url === undefined) return false;
   const target = { host: hostOf(url), ca: tls.ca, name: controlServerName, servername: serverNameFor('control') };
   const [own, shared] = await Promise.all(
-    [port, apiPort].map((each) => findConnectionFault({ ...target, port: each }, peerTimeoutMs)),
+    [config.controlPort, config.apiPort].map((port) => findConnectionFault({ ...target, port }, peerTimeoutMs)),
   );
   const isShared = shared?.certificate?.checkHost(controlServerName) !== undefined;
   return (isShared ? shared : own)?.kind === 'other-ca';
@@ -54,14 +53,9 @@ async function requireBestSurvivor(config: Config, others: readonly Member[], re
   const admin = readPair(directory, 'admin');
   if (admin === undefined)
     throw new Error(`${directory} has no admin.crt and admin.key: start balsad once, then stop it`);
-  const access = { port: config.controlPort, apiPort: config.apiPort, tls: { ca: readCa(directory, 'ca'), ...admin } };
-  const deadline = Date.now() + peerTimeoutMs;
+  const access = { config, tls: { ca: readCa(directory, 'ca'), ...admin } };
   const asking = Promise.allSettled(
-    others.map((member) =>
-      callPeer<ControlClient, StatusResponse>(member, access, ControlClient, (client, done) =>
-        client.status({}, new Metadata(), { deadline }, done),
-      ),
-    ),
+    others.map((member) => callNode(access, member, ControlService.status, {}, { timeoutMs: peerTimeoutMs })),
   );
   const otherCas = await Promise.all(others.map((member) => hasOtherCa(member, access)));
   const answers = await asking;

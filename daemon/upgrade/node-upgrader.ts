@@ -6,7 +6,7 @@ import {
   UpgradeStep_Action as Action,
   NodeRelease,
   type UpgradeAttempt,
-  type UpgradeStep,
+  UpgradeStep,
 } from '../../proto/generated/balsa/control/v1/upgrades.ts';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { Config } from '../config/options.ts';
@@ -16,6 +16,7 @@ import type { Logger } from '../lib/logger.ts';
 import { Mutex } from '../lib/mutex.ts';
 import { ProgramError, runProgram } from '../lib/run-program.ts';
 import { version } from '../lib/version.ts';
+import { type AdministratorRoute, administratorRoute } from '../rpc/administrator-route.ts';
 
 /** Where this balsad is installed. */
 export interface Installation {
@@ -173,3 +174,9 @@ export class NodeUpgrader {
     await runProgram('sh', command, { env, timeoutMs: slowStepTimeoutMs });
   }
 }
+
+/** Serves `POST /upgrade` on an agent's kubelet port. */
+export const upgradeRoute = (upgrader: NodeUpgrader): AdministratorRoute =>
+  administratorRoute('upgrade', async (body) =>
+    NodeRelease.encode(await upgrader.take(UpgradeStep.decode(body))).finish(),
+  );

@@ -9,7 +9,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import type { CallHead, RecordCall } from '../../apimachinery/balsa/call-filters.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { httpCodeOf } from '../../rpc/call-status.ts';
+import { httpCodeOf } from '../../rpc/grpc-status.ts';
 import { StoreError } from '../../store/store.ts';
 import { clientAddressOf } from '../../transport/client-address.ts';
 import { type Caller, type GrpcMethod, startGrpcServer } from '../../transport/grpc/server.ts';

@@ -1,10 +1,11 @@
 // Both ends of the leader's question to a kubelet port: do these nodes' machines answer your probes?
 
-import type { Agent } from 'node:https';
-import { apiError } from '../../apimachinery/api-error.ts';
+import { apiError, isApiError } from '../../apimachinery/api-error.ts';
+import { kubeletAddressOf } from '../../apimachinery/node-addresses.ts';
+import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { pollUntil } from '../../lib/retry.ts';
-import { type AdministratorRoute, administratorRoute, type KubeletTarget } from '../../rpc/administrator-route.ts';
-import { requestText } from '../../transport/http/client.ts';
+import { type AdministratorRoute, administratorRoute } from '../../rpc/administrator-route.ts';
+import { callNode, type NodeAccess, type NodeMethod } from '../../rpc/call-node.ts';
 import type { PathJudge, PathState } from '../rules/reachability.ts';
 
 export const maxSuspects = 16;
@@ -47,14 +48,24 @@ export const witnessRoute = (judge: () => Judge): AdministratorRoute =>
     return Buffer.from((await observe(judge(), names)).join('\n'));
   });
 
-/** `agent` has the administrator's certificate. Rejects if the witness does not reply. */
+const testify: NodeMethod<readonly string[], string[]> = {
+  path: '/witness',
+  requestSerialize: (names) => Buffer.from(names.join('\n')),
+  responseDeserialize: (reply) => reply.toString().split('\n'),
+};
+
+/** Rejects if the witness does not reply. One that fails, as while its judge restarts, is alive and knows nothing. */
 export async function askWitness(
-  target: KubeletTarget & { readonly agent: Agent; readonly signal: AbortSignal },
+  access: NodeAccess,
+  witness: Node,
   names: readonly string[],
+  signal: AbortSignal,
 ): Promise<PathState[]> {
-  const request = { method: 'POST', path: '/witness', body: names.join('\n'), isIdempotent: true };
-  const { code, text } = await requestText({ ...target, ...request, timeoutMs: replyTimeoutMs, maxBytes: 4096 });
-  // compat(0.4.0): A node without the route is alive, and knows nothing.
-  const lines = code === 200 ? text.split('\n') : [];
+  if (kubeletAddressOf(witness) === undefined) return names.map(() => 'unknown');
+  const limits = { timeoutMs: replyTimeoutMs, maxReplyBytes: 4096, signal };
+  const lines = await callNode(access, witness, testify, names, limits).catch((error: unknown): string[] => {
+    if (isApiError(error, 'ServiceUnavailable')) throw error;
+    return [];
+  });
   return names.map((_, index) => (['answers', 'silent'] as const).find((state) => state === lines[index]) ?? 'unknown');
 }

@@ -2,8 +2,8 @@ import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { configmaps, namespaces, nodes, pods, serviceaccounts } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import type { RestCaller, RestRequest } from '../../rpc/rest-caller.ts';
-import { boundedText, isUnknownPath } from '../../rpc/rest-response.ts';
+import { kubeletProxyPath, type RestCaller, type RestRequest } from '../../rpc/rest-caller.ts';
+import { boundedText } from '../../rpc/rest-response.ts';
 import { hasReached, type RotationStep } from '../../transport/tls/rotation-step.ts';
 import type { Pending } from './waiter.ts';
 
@@ -16,14 +16,14 @@ interface StalePod {
   readonly serviceAccount: string;
 }
 
-async function askKubelet(
+async function refreshCredentials(
   caller: RestCaller,
   node: string,
   signal: AbortSignal,
-  query: RestRequest['query'] = {},
+  query: RestRequest['query'],
 ): Promise<StalePod[]> {
   signal.throwIfAborted();
-  const path = `/api/v1/nodes/${node}/proxy/pod-credentials`;
+  const path = kubeletProxyPath(node, 'pod-credentials');
   const { body } = await caller.stream({ method: 'POST', path, query, signal: AbortSignal.timeout(timeoutMs) });
   return JSON.parse(await boundedText(body)) as StalePod[];
 }
@@ -31,18 +31,6 @@ async function askKubelet(
 export async function nodesWithPods(client: ApiClient): Promise<string[]> {
   const used = new Set((await client.list(pods)).items.map(({ spec }) => spec.nodeName));
   return (await client.list(nodes)).items.map(({ metadata }) => metadata.name ?? '').filter((name) => used.has(name));
-}
-
-/** The nodes that answer, and cannot refresh their pods' credentials. */
-export async function oldKubelets(
-  caller: RestCaller,
-  names: readonly string[],
-  signal: AbortSignal,
-): Promise<string[]> {
-  const isOld = await Promise.all(
-    names.map((node) => askKubelet(caller, node, signal).then(() => false, isUnknownPath)),
-  );
-  return names.filter((_, index) => isOld[index]);
 }
 
 /** The ConfigMaps from which pods would still get the CAs of an earlier step. */
@@ -65,7 +53,7 @@ export function stalePods(
     const pending: Pending[] = [];
     try {
       // Without its account a pod gets no new token, and has no access to lose.
-      for (const { namespace, name, serviceAccount } of await askKubelet(caller, node, signal, wanted))
+      for (const { namespace, name, serviceAccount } of await refreshCredentials(caller, node, signal, wanted))
         if (await unlessNotFound(client.get(serviceaccounts, { namespace, name: serviceAccount })))
           pending.push({ name: `pod ${namespace}/${name}` });
     } catch (error) {

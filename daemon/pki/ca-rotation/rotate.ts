@@ -4,7 +4,7 @@
 // volumes, in that order. Servers refuse any step but the recorded one, so a later rotation
 // supersedes an earlier one.
 import { setTimeout as delay } from 'node:timers/promises';
-import { apiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { endpointslices, nodes, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { renewClaim } from '../../external-etcd/cluster-claim.ts';
@@ -16,7 +16,7 @@ import { type Phase, phases, type RotationStep, stepOf } from '../../transport/t
 import { type ClusterKeys, createClusterKeys } from '../rotation.ts';
 import { confirmedBy, recordStep, requireCurrentStep } from '../rotation-record.ts';
 import { rotationKey } from '../rotation-secret.ts';
-import { nodesWithPods, oldKubelets, stalePods, unpublishedCas } from './pods.ts';
+import { nodesWithPods, stalePods, unpublishedCas } from './pods.ts';
 import { requireMajority, type SendStep, serversBehind } from './servers.ts';
 import { keyIdOfPem, reissueTokenSecrets } from './token-secrets.ts';
 import { type Pending, type Progress, Waiter } from './waiter.ts';
@@ -61,15 +61,9 @@ async function agentsBehind({ client, store }: Rotation, step: RotationStep): Pr
 }
 
 /** Changes nothing. */
-async function* checkNodes({ client, caller, store, send, force, forNodes, signal }: Rotation): Progress {
+async function* checkNodes({ store, send, forNodes }: Rotation): Progress {
   yield* forNodes.wait(serversBehind(store, forNodes.skipped, (server) => send(server, '')));
   await requireMajority(store, forNodes.skipped);
-  const old = force ? [] : await oldKubelets(caller, await nodesWithPods(client), signal);
-  if (old.length === 0) return;
-  throw apiError(
-    'BadRequest',
-    `balsad on ${old.join(', ')} is too old to give its pods new tokens: upgrade it, or use --force and restart those pods`,
-  );
 }
 
 /** Servers first: agents get their certificates from them. */

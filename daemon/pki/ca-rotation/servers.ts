@@ -1,9 +1,9 @@
-import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { AuthoritiesClient, type TakeStepRequest } from '../../../proto/generated/balsa/control/v1/authorities.ts';
+import { AuthoritiesService, type TakeStepRequest } from '../../../proto/generated/balsa/control/v1/authorities.ts';
 import { apiError } from '../../apimachinery/api-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { type ClusterStore, isExternal } from '../../external-etcd/cluster-store.ts';
-import { callPeer, type PeerAccess } from '../../rpc/peer-control.ts';
+import { errorMessage } from '../../lib/errors.ts';
+import { callNode, type NodeAccess } from '../../rpc/call-node.ts';
 import type { Member } from '../../store/store.ts';
 import type { RotationStep } from '../../transport/tls/rotation-step.ts';
 import type { ClusterKeys, ServerRotation } from '../rotation.ts';
@@ -29,26 +29,14 @@ export async function answerStep(own: OwnServer, { memberId, step, keys }: TakeS
   return {};
 }
 
-function reasonOf(server: Member, port: number, { code, details }: ServiceError): string {
-  // compat(0.1.1)
-  if (code === status.UNIMPLEMENTED)
-    throw apiError(
-      'BadRequest',
-      `${nameOf(server)} is too old to replace the key of tokens: upgrade it, then rotate again`,
-    );
-  return code === status.UNAVAILABLE || code === status.DEADLINE_EXCEEDED ? `no answer on port ${port}` : details;
-}
-
 /** Reaches the other servers through their control API. */
-export function stepSender(own: OwnServer, access: PeerAccess): SendStep {
+export function stepSender(own: OwnServer, access: NodeAccess): SendStep {
   return (server, step, keys) => {
     const request = { memberId: server.id, step, keys: keys === undefined ? '' : JSON.stringify(keys) };
     if (server.id === own.memberId) return answerStep(own, request).then(() => undefined);
-    return callPeer<AuthoritiesClient, object>(server, access, AuthoritiesClient, (client, done) =>
-      client.takeStep(request, new Metadata(), { deadline: Date.now() + timeoutMs }, done),
-    ).then(
+    return callNode(access, server, AuthoritiesService.takeStep, request, { timeoutMs }).then(
       () => undefined,
-      (error: ServiceError) => reasonOf(server, access.port, error),
+      errorMessage,
     );
   };
 }
@@ -79,6 +67,6 @@ export async function requireMajority(store: ClusterStore, skipped: ReadonlySet<
   if (isExternal(store) || lost.length * 2 < voters.length) return;
   throw apiError(
     'BadRequest',
-    `the store would lose its quorum without ${lost.join(', ')}: every server needs the same --control-port, open to the others`,
+    `the store would lose its quorum without ${lost.join(', ')}: every server needs the same --api-port, open to the others`,
   );
 }

@@ -1,7 +1,7 @@
 // The leader's end of `POST /volume-jobs`. Each server reaches each kubelet, directly or through the agent's tunnel.
 import type { Agent } from 'node:https';
 import { checkServerIdentity } from 'node:tls';
-import { internalIpsOf } from '../../../apimachinery/node-addresses.ts';
+import { kubeletAddressOf } from '../../../apimachinery/node-addresses.ts';
 import { nodes } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { errorMessage } from '../../../lib/errors.ts';
@@ -37,11 +37,9 @@ export async function kubeletOf(
   { client, agent, dialerFor }: Kubelets,
   name: string,
 ): Promise<Pick<HttpRequest, 'host' | 'port' | 'dialer' | 'agent'>> {
-  const node = await client.get(nodes, { name });
-  const [host] = internalIpsOf(node);
-  const port = node.status?.daemonEndpoints?.kubeletEndpoint?.Port;
-  if (host === undefined || !port) throw new Error('it has reported no address');
-  return { host, port, agent, dialer: dialerFor(name, { host, port }) };
+  const address = kubeletAddressOf(await client.get(nodes, { name }));
+  if (address === undefined) throw new Error('it has reported no address');
+  return { ...address, agent, dialer: dialerFor(name, address) };
 }
 
 /**
