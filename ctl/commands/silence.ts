@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { type Command, Option } from 'commander';
 import { formatTime } from '../../daemon/apimachinery/time.ts';
-import type { Level } from '../../daemon/health/problem.ts';
+import type { ProblemLevel } from '../../daemon/health/finding.ts';
 import { typoOf } from '../../daemon/lib/near-name.ts';
 import type { SettingsClient, SilenceResponse } from '../../proto/generated/balsa/control/v1/settings.ts';
 import { call, withServer } from '../client/call.ts';
@@ -17,12 +17,12 @@ import { findProblems } from '../status/problems.ts';
 
 interface SilenceFlags extends OutputFlags {
   readonly for?: string;
-  readonly level?: Level;
+  readonly level?: ProblemLevel;
   readonly end?: boolean;
 }
 
 /** A silence for a mistyped ID would silence nothing, so a problem that does not exist needs an explicit level. */
-async function presentLevelOf(program: Command, id: string): Promise<Level> {
+async function presentLevelOf(program: Command, id: string): Promise<ProblemLevel> {
   const { problems, silenced } = await withServer(program, async (client) => {
     const { reply, answers } = await askCluster(client, program.opts<ConnectionFlags>());
     return findProblems(client, { now: serverTime(), reply, answers });
@@ -68,7 +68,7 @@ async function endSilence(program: Command, id: string, flags: SilenceFlags): Pr
 
 /** `balsactl silence <problem> --for <duration> | --end`. */
 export function addSilence(program: Command): void {
-  const levels: Level[] = ['will-break', 'down'];
+  const levels: ProblemLevel[] = ['will-break', 'down'];
   program
     .command('silence <problem>')
     .description('silence a problem of balsactl status for a time: no message, and no exit code')

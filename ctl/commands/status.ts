@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { type ClusterComponents, clusterComponents, ofEveryServer } from '../../daemon/health/cluster-components.ts';
+import { fails } from '../../daemon/health/finding.ts';
 import type { ServerFacts } from '../../daemon/health/rule.ts';
 import { readinessWord } from '../../daemon/health/rules/node-conditions.ts';
 import { differingPlugins, lacksQuorum, noQuorumHint } from '../../daemon/health/rules/servers.ts';
@@ -16,7 +17,7 @@ import { oneLine } from '../output/terminal.ts';
 import { askCluster, withDetails } from '../status/ask-cluster.ts';
 import { causesText, findCauses, noCauses } from '../status/causes.ts';
 import { failoverText, findFailover } from '../status/failover.ts';
-import { failsStatus, findProblems, problemJson, problemsText, silenceJson, silencesText } from '../status/problems.ts';
+import { findProblems, problemJson, problemsText, silenceJson, silencesText } from '../status/problems.ts';
 import { openDecisions, printDecisions } from '../volumes/decisions.ts';
 import { findReplicatedVolumes, replicationText } from '../volumes/replication.ts';
 
@@ -211,7 +212,7 @@ export function addStatus(program: Command): void {
           process.stderr.write(
             `Without a quorum, pods keep running, but none moves to another node.\nhint: ${noQuorumHint}\n`,
           );
-        process.exitCode = problems.some(failsStatus) ? exitCodes.refused : exitCodes.ok;
+        process.exitCode = problems.some(fails) ? exitCodes.refused : exitCodes.ok;
       });
     });
 }

@@ -1,6 +1,7 @@
 import { Metadata } from '@grpc/grpc-js';
+import type { ProblemLevel } from '../../daemon/health/finding.ts';
 import { type Judgement, judgeCluster, type Verdict } from '../../daemon/health/judge.ts';
-import { type Level, subjectText } from '../../daemon/health/problem.ts';
+import { subjectText } from '../../daemon/health/problem.ts';
 import { lostNodeRule } from '../../daemon/health/rules/nodes.ts';
 import { routeRules } from '../../daemon/health/rules/routes.ts';
 import { podRule, workloadRules } from '../../daemon/health/rules/workloads.ts';
@@ -25,7 +26,7 @@ export interface Judged {
 /** The console finds these problems in the objects that it watches, at once and with the causes of `why`. */
 const surveyed = new Set([lostNodeRule, podRule, ...workloadRules, ...routeRules].map(({ name }) => name));
 
-const textsOf = ({ problems }: Verdict, wanted: Level): string[] =>
+const textsOf = ({ problems }: Verdict, wanted: ProblemLevel): string[] =>
   problems
     .filter(({ level, rule = '', kind }) => level === wanted && !surveyed.has(rule) && kind !== 'VolumeFull')
     .map(({ summary, cause, quoted }) => `${summary}: ${quoted?.log ?? quoted?.text ?? cause}`);

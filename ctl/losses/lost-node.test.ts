@@ -112,11 +112,11 @@ t.test('why warns of a volume with one copy, and blames one that waits', async (
   ];
   const causesOf = (pod, states) => {
     const facts = thoroughFacts({ ...cluster, persistentvolumeclaims, persistentvolumes: [reportedVolume(states)] });
-    return walkFrom(pod, checkObject, facts).map(({ id, warns, severity }) => `${id} ${warns ? 'warning' : severity}`);
+    return walkFrom(pod, checkObject, facts).map(({ id, level }) => `${id} ${level}`);
   };
   const pending = { ...appPod(withClaim), status: { phase: 'Pending' } };
   t.strictSame(causesOf(appPod(withClaim), { b: 'Current', a: 'Current' }), []);
-  t.strictSame(causesOf(appPod(withClaim), { b: 'Current' }), ['VolumeReplication warning']);
+  t.strictSame(causesOf(appPod(withClaim), { b: 'Current' }), ['VolumeReplication will-break']);
   t.strictSame(causesOf(pending, { b: 'Current' }), ['Starting waiting']);
-  t.strictSame(causesOf(pending, { b: 'Disputed' }), ['VolumeReplication fault']);
+  t.strictSame(causesOf(pending, { b: 'Disputed' }), ['VolumeReplication down']);
 });

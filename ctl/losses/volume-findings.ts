@@ -9,7 +9,7 @@ export function checkMissingVolume(volume: PersistentVolume) {
   if (!isMissing(volume)) return undefined;
   return {
     id: 'VolumeMissing',
-    severity: 'fault',
+    level: 'down',
     summary: `node ${localPathOf(volume)?.node} does not find the volume's data`,
     evidence: [volume.status?.message ?? ''],
     next: 'mount its disk or put its directory back, and the node goes on by itself; see what else is missing',
@@ -17,17 +17,14 @@ export function checkMissingVolume(volume: PersistentVolume) {
   } as const;
 }
 
-const warning = { severity: 'note', warns: true } as const;
-
-const severities = {
-  Protected: { severity: 'note' },
-  Off: { severity: 'note' },
-  Syncing: warning,
-  Degraded: warning,
-  Unknown: warning,
-  // A pod whose writes are suspended may still be ready, and must not be called healthy.
-  Paused: { severity: 'waiting', warns: true },
-  Waiting: { severity: 'fault' },
+const levels = {
+  Protected: 'note',
+  Off: 'note',
+  Syncing: 'will-break',
+  Degraded: 'will-break',
+  Unknown: 'will-break',
+  Paused: 'waiting',
+  Waiting: 'down',
 } as const;
 
 export function checkReplication(volume: PersistentVolume, { facts }: { readonly facts: Objects }) {
@@ -35,7 +32,7 @@ export function checkReplication(volume: PersistentVolume, { facts }: { readonly
   if (health === undefined) return undefined;
   return {
     id: 'VolumeReplication',
-    ...severities[health.state],
+    level: levels[health.state],
     summary: `the volume ${verdictText(health)}`,
     evidence: health.copies.map(copyLine),
     next: health.next,

@@ -1,6 +1,7 @@
 // Finds and prints the problems of `balsactl status`, which decide its exit code.
 import { status } from '@grpc/grpc-js';
 import { formatTime } from '../../daemon/apimachinery/time.ts';
+import { fails } from '../../daemon/health/finding.ts';
 import {
   type Judgement,
   judgeCluster,
@@ -40,16 +41,12 @@ export async function findProblems(client: ControlClient, facts: ServerFacts): P
   return judgeCluster(facts, ofObjects);
 }
 
-/** compat(0.5.0): That release had no levels for a stuck rollout or a failed Job, and scripts rely on its exit code. */
-export const failsStatus = ({ level, hasFailed }: Pick<Problem, 'level' | 'hasFailed'>): boolean =>
-  level === 'down' || hasFailed === true;
-
 /** Scripts may pass a problem on, so it leaves out what is quoted. */
 export const problemJson = ({ quoted: _, next, ...problem }: Problem): object => ({
   ...problem,
   next: nextText(next),
   command: next.command,
-  isWarning: !failsStatus(problem),
+  isWarning: !fails(problem),
   isLostNode: problem.kind === lostNodeKind,
 });
 

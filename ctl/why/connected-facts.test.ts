@@ -35,7 +35,7 @@ const diagnosed = (type, reason, field) => [
 
 const said = (start, held, more = {}): string =>
   ranked(walkFrom(start, checkObject, thoroughFacts(held, more)))
-    .map(({ id, severity, summary, next, evidence }) => [`${id} ${severity}`, summary, next, ...evidence].join(' | '))
+    .map(({ id, level, summary, next, evidence }) => [`${id} ${level}`, summary, next, ...evidence].join(' | '))
     .join('\n');
 
 t.test("a program that fails on its port is held against the Services' variables", async (t) => {
@@ -45,9 +45,9 @@ t.test("a program that fails on its port is held against the Services' variables
   const badPort = 'Error: port must be a number from 0 to 65535';
   const script = (text: string) => ({ container: { command: ['sh', '-c', text] } });
 
-  t.match(after(badPort), /^SuspectVariable fault .*BUDGET_PORT=tcp:\/\/10.96.0.5:5006.*enableServiceLinks/);
-  t.match(after('invalid value for redis.port'), /^SuspectVariable fault .*REDIS_PORT=/, 'the log names another one');
-  t.match(after(badPort, script('serve $REDIS_PORT')), /^SuspectVariable fault .*REDIS_PORT=/, 'the script does');
+  t.match(after(badPort), /^SuspectVariable down .*BUDGET_PORT=tcp:\/\/10.96.0.5:5006.*enableServiceLinks/);
+  t.match(after('invalid value for redis.port'), /^SuspectVariable down .*REDIS_PORT=/, 'the log names another one');
+  t.match(after(badPort, script('serve $REDIS_PORT')), /^SuspectVariable down .*REDIS_PORT=/, 'the script does');
   t.notMatch(after(badPort, script('serve $REDIS_PORT $(REDIS_PORT)')), /lacks|is not replaced/, 'it is not missing');
   t.match(after(badPort, {}, [service('redis')]), /Candidates note .*REDIS_PORT=/, 'nothing points to one');
   for (const [name, text] of Object.entries({
@@ -77,11 +77,7 @@ t.test('a node resolves no name of a Service', async (t) => {
   t.notMatch(pulling('registry.example.com/api'), /Service/);
   t.notMatch(pulling('registry.a.svc:5000/api', 'dial tcp 10.96.0.5:5000: i/o timeout'), /DNS/, 'it is in /etc/hosts');
   for (const host of ['10.96.0.5:5000', 'localhost:30500'])
-    t.match(
-      pulling(`${host}/api`, 'connection refused'),
-      /^SelectorMatchesNothing fault/,
-      `the Service behind ${host}`,
-    );
+    t.match(pulling(`${host}/api`, 'connection refused'), /^SelectorMatchesNothing down/, `the Service behind ${host}`);
 
   const mounting = pod(
     'db',
@@ -133,7 +129,7 @@ t.test('the pods of one workload run one build', async (t) => {
     return said(set, { pods, nodes: [node('n0', 'amd64'), node('n1', arch)] });
   };
 
-  t.match(running([one, two]), /^MixedBuilds note .*2 different builds.*111111111111 runs in pod\/shop-0/);
+  t.match(running([one, two]), /^MixedBuilds will-break .*2 different builds.*111111111111 runs in pod\/shop-0/);
   t.equal(running([one, one]), '');
   t.equal(running([one, two], 'arm64'), '', 'one build for two architectures');
   t.equal(running([one, `example.com/app@${two}`]), '', 'an imported copy of a pulled image');

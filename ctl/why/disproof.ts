@@ -3,7 +3,7 @@
 // That the walk does not report the fault is not enough. The fault may be one that only a status tells of, and no status is
 // supposed. The walk may not have come to the object, or could not read what decides the check, or has stopped at another
 // fault before it. In each of these cases the fault is unknown or hidden, and `why` must not say that it would not exist.
-import { type Cause, type CauseId, isTrouble, keyOfName } from './explanation.ts';
+import { type CauseId, isTrouble, keyOfName, type TracedCause } from './explanation.ts';
 
 /** What the checks of one object could read. */
 export interface Sight {
@@ -16,8 +16,8 @@ export interface Sight {
 }
 
 export interface Outcome {
-  /** Of every severity. */
-  readonly causes: readonly Cause[];
+  /** Of every level. */
+  readonly causes: readonly TracedCause[];
   /** By `keyOfName`, for each object that the walk has checked. */
   readonly sights: ReadonlyMap<string, Sight>;
 }
@@ -33,10 +33,10 @@ const ofSpecs: ReadonlySet<CauseId> = new Set([
   ...(['RolloutPaused', 'Suspended', 'Autoscaler', 'DisruptionBudget', 'Finalizer', 'Terminating'] as const),
 ]);
 
-const objectOf = ({ path }: Cause): string => keyOfName(path.at(-1)!);
+const objectOf = ({ path }: TracedCause): string => keyOfName(path.at(-1)!);
 
 /** `present` has `fault`. `supposed` is the same walk with some objects exchanged. */
-export function isDisproved(fault: Cause, present: Outcome, supposed: Outcome): boolean {
+export function isDisproved(fault: TracedCause, present: Outcome, supposed: Outcome): boolean {
   const object = objectOf(fault);
   const [seenNow, seenThen] = [present.sights.get(object), supposed.sights.get(object)];
   if (!ofSpecs.has(fault.id) || seenNow === undefined || seenThen === undefined) return false;
@@ -47,13 +47,13 @@ export function isDisproved(fault: Cause, present: Outcome, supposed: Outcome): 
   if (isLessKnown || seenThen.hasFailed) return false;
   if (fault.id === 'TargetPort' && seenNow.hasSeenPorts && !seenThen.hasSeenPorts) return false;
 
-  const isOld = ({ id, summary, severity }: Cause): boolean =>
+  const isOld = ({ id, summary, level }: TracedCause): boolean =>
     present.causes.some(
-      (one) => objectOf(one) === object && one.id === id && one.summary === summary && one.severity === severity,
+      (one) => objectOf(one) === object && one.id === id && one.summary === summary && one.level === level,
     );
   // Without a log to confirm it, the same mistake may be only a note. A policy's note says that it admits some clients.
-  const isSameMistake = (cause: Cause): boolean =>
+  const isSameMistake = (cause: TracedCause): boolean =>
     cause.id === fault.id && (isTrouble(cause) || (cause.id !== 'NetworkPolicy' && !isOld(cause)));
-  const mayHide = (cause: Cause): boolean => ofSpecs.has(cause.id) && isTrouble(cause) && !isOld(cause);
+  const mayHide = (cause: TracedCause): boolean => ofSpecs.has(cause.id) && isTrouble(cause) && !isOld(cause);
   return !supposed.causes.some((cause) => objectOf(cause) === object && (isSameMistake(cause) || mayHide(cause)));
 }

@@ -8,7 +8,7 @@ import {
   type WriteResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
 import { typedName } from '../objects/objects.ts';
-import { type Cause, nameOf, type Remedy, type Write } from './explanation.ts';
+import { nameOf, type Remedy, type TracedCause, type Write } from './explanation.ts';
 import type { Suppose, Supposed } from './what-if.ts';
 
 const timeoutMs = 15_000;
@@ -62,12 +62,12 @@ async function objectionTo({ writes }: Remedy, client: ControlClient, suppose: S
 }
 
 export async function withTriedCommands(
-  causes: readonly Cause[],
+  causes: readonly TracedCause[],
   client: ControlClient,
   suppose: Suppose,
-): Promise<Cause[]> {
+): Promise<TracedCause[]> {
   const objections = new Map<string, string | undefined>();
-  const tried: Cause[] = [];
+  const tried: TracedCause[] = [];
   for (const cause of causes) {
     const { command } = cause;
     if (typeof command !== 'object' || command.isTried) {

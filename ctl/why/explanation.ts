@@ -1,4 +1,7 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { type Finding, isFault } from '../../daemon/health/finding.ts';
+
+export { isFault, isMild, isTrouble } from '../../daemon/health/finding.ts';
 
 /** The names of causes. Scripts may rely on them; docs/reference/why.md lists them. */
 export const causeIds = [
@@ -27,9 +30,6 @@ export const causeIds = [
 ] as const;
 export type CauseId = (typeof causeIds)[number];
 
-/** `fault`: someone has to act. `waiting`: it should pass by itself. `note`: no fault is certain, but it may be the answer. */
-export type Severity = 'fault' | 'waiting' | 'note';
-
 export interface ObjectName {
   readonly apiVersion: string;
   readonly kind: string;
@@ -53,16 +53,13 @@ export interface Remedy {
 }
 
 /** One result of a check, about the object that was checked. */
-export interface Finding {
+export interface Cause extends Finding {
   readonly id: CauseId;
-  readonly severity: Severity;
-  /** On a note: something may be wrong, so the object is not called healthy. */
-  readonly warns?: true;
   /** On a symptom: its summary also says what leads to it, so no candidates are listed beside it. */
   readonly isExplained?: true;
   /** The log line that explains a symptom, and the symptom alone, for when another finding explains that line better. */
-  readonly fromLog?: { readonly line: string; readonly unexplained: Finding };
-  /** One line. It does not name the object, so that equal causes of many objects are said once. */
+  readonly fromLog?: { readonly line: string; readonly unexplained: Cause };
+  /** It does not name the object, so that equal causes of many objects are said once. */
   readonly summary: string;
   /** Figures, and the cluster's own words: messages, probe output, log lines. */
   readonly evidence?: readonly string[];
@@ -72,11 +69,9 @@ export interface Finding {
   readonly command?: string | Remedy;
 }
 
-export type Step = Pick<Finding, 'next' | 'command'>;
+export type Step = Pick<Cause, 'next' | 'command'>;
 
-export const warning = { severity: 'note', warns: true } as const;
-
-export interface Cause extends Finding {
+export interface TracedCause extends Cause {
   readonly evidence: readonly string[];
   /** The objects that have it. Evidence and command are those of the first. */
   readonly objects: readonly ObjectName[];
@@ -84,7 +79,14 @@ export interface Cause extends Finding {
   readonly path: readonly ObjectName[];
 }
 
-export type ShownCause = Omit<Cause, 'command'> & { readonly command?: string };
+/** The output's words for the levels; see docs/reference/why.md. */
+export type Severity = 'fault' | 'waiting' | 'note';
+
+export interface ShownCause extends Omit<TracedCause, 'level' | 'command'> {
+  readonly severity: Severity;
+  readonly warns?: true;
+  readonly command?: string;
+}
 
 /** `unknown`: no fault was found, but objects that could hold one were not readable. */
 export type Verdict = 'healthy' | 'warning' | 'progressing' | 'broken' | 'unknown';
@@ -120,12 +122,6 @@ export const nameOf = ({ apiVersion = '', kind = '', metadata }: KubernetesObjec
 
 export const keyOfName = ({ kind, namespace = '', name }: ObjectName): string => `${kind} ${namespace}/${name}`;
 
-export const isFault = ({ severity }: Finding): boolean => severity === 'fault';
-
-export const isNote = ({ severity }: Finding): boolean => severity === 'note';
-
-export const isTrouble = (finding: Finding): boolean => isFault(finding) || finding.warns === true;
-
 /** Failures that show where a mistake takes effect. The mistake itself may be in any object that has a part in it. */
 const symptoms: ReadonlySet<CauseId> = new Set([
   ...(['CrashLoop', 'ContainerFailed', 'ContainerExits', 'LoggedError', 'Starting'] as const),
@@ -133,15 +129,15 @@ const symptoms: ReadonlySet<CauseId> = new Set([
   ...(['JobFailed', 'RolloutStuck', 'ReleaseFailed'] as const),
 ]);
 
-export const isSymptom = ({ id }: Finding): boolean => symptoms.has(id);
+export const isSymptom = ({ id }: Cause): boolean => symptoms.has(id);
 
-export const isRootFault = (finding: Finding): boolean => isFault(finding) && !isSymptom(finding);
+export const isRootFault = (finding: Cause): boolean => isFault(finding) && !isSymptom(finding);
+
+export const asWarning = <T extends Cause>(finding: T): T => ({ ...finding, level: 'will-break' });
 
 /** A Service without endpoints may be meant to rest, but it fails whoever needs it. */
-export const asNeeded = <T extends Finding>(finding: T): T =>
-  finding.id === 'ScaledToZero' || finding.id === 'NoEndpoints'
-    ? { ...finding, severity: 'fault', warns: undefined }
-    : finding;
+export const asNeeded = <T extends Cause>(finding: T): T =>
+  finding.id === 'ScaledToZero' || finding.id === 'NoEndpoints' ? { ...finding, level: 'down' } : finding;
 
 /** Notes about a spec. They are kept where only the faults of an object that was followed would count. */
-export const isRemark = ({ id }: Finding): boolean => id === 'Candidates' || id === 'MissingService';
+export const isRemark = ({ id }: Cause): boolean => id === 'Candidates' || id === 'MissingService';

@@ -1,6 +1,7 @@
 // Faults that no status shows: the pod is Ready, the claim is Bound, and the Service has endpoints.
 import t from 'tap';
 import { ownDnsLabel } from '../../daemon/apimachinery/balsa/dns-service.ts';
+import { standingOf } from './checks/health-rules.ts';
 import { checkVisit } from './checks/route-client.ts';
 import { checkAsClient } from './checks/service-client.ts';
 import { conclude, ranked } from './conclusion.ts';
@@ -33,11 +34,10 @@ const service = (name, clusterIP, port, selector?) =>
   object('Service', name, { spec: { clusterIP, ports: [{ port }], selector } });
 
 function answer(start, held, more = {}, client?): string {
-  const causes = ranked(walkFrom(start, checkObject, thoroughFacts(held, { now, ...more }), { client }));
-  return explanationText(
-    conclude({ object: nameOf(start), state: '', causes, checked: [], notChecked: [] }, false),
-    false,
-  );
+  const facts = thoroughFacts(held, { now, ...more });
+  const causes = ranked(walkFrom(start, checkObject, facts, { client }));
+  const found = { object: nameOf(start), state: '', causes, checked: [], notChecked: [] };
+  return explanationText(conclude(found, standingOf(start, causes, facts), false), false);
 }
 
 const logging = (line, secondsAgo = [9, 6, 3]) => ({
@@ -109,7 +109,7 @@ t.test('a failed request is a warning at least', async (t) => {
     const facts = thoroughFacts({}, { attempt: () => reply, skip() {} });
     const visit = { addresses: ['192.0.2.1'], port: 80, tls: false, path: '/' };
     return [...checkAsClient(web, [podWith()], { facts }), ...checkVisit(web, visit, facts)].map(
-      ({ id, warns }) => warns && id,
+      ({ id, level }) => level === 'will-break' && id,
     );
   };
   for (const reply of [
@@ -206,7 +206,7 @@ t.test('the destination that a policy blocks is named', async (t) => {
 
 t.test('without a fault, a logged error comes first, then its candidates, then other notes', async (t) => {
   const ids = ['LoggedError', 'Candidates', 'NetworkPolicy'];
-  const causes = ids.map((id) => ({ id, severity: 'note', summary: id, objects: [], path: [nameOf(podWith())] }));
+  const causes = ids.map((id) => ({ id, level: 'note', summary: id, objects: [], path: [nameOf(podWith())] }));
   t.strictSame(ranked(causes.toReversed()), causes);
 });
 

@@ -7,18 +7,17 @@ import type { ObjectReference } from '../objects/objects.ts';
 import { withChanges } from './changes/index.ts';
 import { placesOf, subjectOf } from './changes/places.ts';
 import { checkServer } from './checks/components.ts';
-import { levelOf } from './checks/health-rules.ts';
+import { standingOf } from './checks/health-rules.ts';
 import { conclude, ranked } from './conclusion.ts';
 import { withTriedCommands } from './dry-run.ts';
 import {
-  type Cause,
   type Explanation,
   isFault,
-  isNote,
   isRootFault,
   isSymptom,
   isTrouble,
   nameOf,
+  type TracedCause,
 } from './explanation.ts';
 import type { Facts } from './facts.ts';
 import { HeldFacts, type HeldObjects, type PortCheck } from './held-facts.ts';
@@ -31,7 +30,7 @@ import { type Suspicion, walkFrom } from './walk.ts';
 import { supposer } from './what-if.ts';
 
 export { acceptsConnection } from './active/pod-ports.ts';
-export type { Cause, CauseId, Explanation, NotChecked, ObjectName, Severity, Verdict } from './explanation.ts';
+export type { Explanation, NotChecked, ObjectName, Severity, Verdict } from './explanation.ts';
 export type { HeldObjects, PortCheck };
 
 export interface WhyOptions {
@@ -50,13 +49,13 @@ export interface WhyOptions {
 }
 
 /** A failed request may be the fault of any pod on its way. A pod that fails is first of all suspect itself. */
-function suspicionOf(start: KubernetesObject, causes: readonly Cause[]): Suspicion | undefined {
+function suspicionOf(start: KubernetesObject, causes: readonly TracedCause[]): Suspicion | undefined {
   const symptoms = causes.filter((cause) => isSymptom(cause) && isTrouble(cause));
   if (start.kind === 'Namespace' || symptoms.length === 0 || causes.some(isRootFault)) return undefined;
   const faults = symptoms.filter(isFault);
   return faults.length > 0 && faults.every(({ id }) => id === 'RequestFailed' || id === 'ConnectionFailed')
-    ? 'fault'
-    : 'warning';
+    ? 'down'
+    : 'will-break';
 }
 
 /** A Deployment, its Service and its Ingress often share a name. The user means the one that fails. */
@@ -102,16 +101,16 @@ export async function why(
   const noted = result.causes.map((cause) => visited.reduce(withManagerNote, cause));
   const past = await withChanges(noted, { ...inquiry, subjectOf: (cause) => subjectOf(cause, visited, facts) });
   const { result: safe } = await facts.settle(() => past.causes.map((cause) => withOneWriter(cause, facts)));
-  const { result: level } = await facts.settle(() => levelOf(start, result.causes, facts));
+  const { result: standing } = await facts.settle(() => standingOf(start, past.causes, facts));
   return conclude(
     {
       object: nameOf(start),
-      level,
       state,
       causes: await withTriedCommands(safe, client, suppose),
       checked: [...checked, ...past.checked],
       notChecked: [...notChecked, ...past.notChecked],
     },
+    standing,
     incomplete,
     options.verbose,
   );
@@ -137,12 +136,13 @@ export function unhealthyObjects(
   return all.flatMap((object) => {
     if (object.metadata?.ownerReferences?.some(({ controller, uid }) => controller && uids.has(uid))) return [];
     const causes = ranked(walkFrom(object, checkObject, facts));
-    const hasDoubtfulPort = acceptsConnection && causes.some(({ id, warns }) => id === 'TargetPort' && warns);
-    const isUnhealthy = unhealthy.has(object.metadata?.uid) && causes.some((cause) => !isNote(cause) || cause.warns);
+    const hasDoubtfulPort =
+      acceptsConnection && causes.some(({ id, level }) => id === 'TargetPort' && level === 'will-break');
+    const isUnhealthy = unhealthy.has(object.metadata?.uid) && causes.some(({ level }) => level !== 'note');
     if (!isUnhealthy && !causes.some(isFault) && !hasDoubtfulPort) return [];
-    const level = levelOf(object, causes, facts);
     return conclude(
-      { object: nameOf(object), level, state: stateOf(object, facts), causes, checked: [], notChecked: [] },
+      { object: nameOf(object), state: stateOf(object, facts), causes, checked: [], notChecked: [] },
+      standingOf(object, causes, facts),
       false,
     );
   });

@@ -25,7 +25,7 @@ import {
   checkStatefulSet,
   workloadState,
 } from './checks/workloads.ts';
-import { isFault, isNote, isRootFault, isSymptom } from './explanation.ts';
+import { isFault, isMild, isRootFault, isSymptom } from './explanation.ts';
 import type { Facts } from './facts.ts';
 import { checkDroppedFields } from './implausible/dropped-fields.ts';
 import { checkNextRun, withPlausibility } from './implausible/index.ts';
@@ -107,7 +107,7 @@ export const checkObject: Check<KubernetesObject> = (object, walk) => {
   ];
   if (!facts.thorough) return found;
   const fails = found.some((finding) => isFault(finding) && isSymptom(finding)) && !found.some(isRootFault);
-  const closer = { ...walk, suspicion: fails ? 'fault' : walk.suspicion } as const;
+  const closer = { ...walk, suspicion: fails ? 'down' : walk.suspicion } as const;
   const ofManifest = [
     ...checkDroppedFields(object, closer),
     ...(object === start ? checkRestOfRelease(object, found, closer) : []),
@@ -118,7 +118,7 @@ export const checkObject: Check<KubernetesObject> = (object, walk) => {
     ...checkWarnings(object, found, facts),
     ...found,
     ...ofManifest,
-    ...(object === start && found.every(isNote) ? facts.optionally(() => checkRelated(object, walk)) : []),
+    ...(object === start && found.every(isMild) ? facts.optionally(() => checkRelated(object, walk)) : []),
   ];
 };
 

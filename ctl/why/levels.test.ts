@@ -4,7 +4,7 @@ import { componentsAnnotation } from '../../daemon/apimachinery/balsa/component-
 import { judgeObjects } from '../../daemon/health/judge.ts';
 import { podRule } from '../../daemon/health/rules/workloads.ts';
 import { listOf } from '../../daemon/health/testing/objects.ts';
-import { levelOf } from './checks/health-rules.ts';
+import { standingOf } from './checks/health-rules.ts';
 import { openWarnings } from './checks/warning-events.ts';
 import { conclude, ranked } from './conclusion.ts';
 import { nameOf } from './explanation.ts';
@@ -163,7 +163,8 @@ t.test('the verdicts', async (t) => {
   for (const [name, [start, held, expected]] of Object.entries(cases)) {
     const facts = thoroughFacts(held, { now });
     const causes = ranked(walkFrom(start, checkObject, facts));
-    const { verdict } = conclude({ object: nameOf(start), state: '', causes, checked: [], notChecked: [] }, false);
-    t.equal(`${verdict} ${levelOf(start, causes, facts) ?? ''}`.trim(), expected, name);
+    const found = { object: nameOf(start), state: '', causes, checked: [], notChecked: [] };
+    const { verdict, level = '' } = conclude(found, standingOf(start, causes, facts), false);
+    t.equal(`${verdict} ${level}`.trim(), expected, name);
   }
 });

@@ -1,5 +1,5 @@
 import t from 'tap';
-import type { Finding } from './explanation.ts';
+import type { Cause } from './explanation.ts';
 import { withManagerNote } from './manager-note.ts';
 
 const labels = { 'kustomize.toolkit.fluxcd.io/name': 'apps', 'kustomize.toolkit.fluxcd.io/namespace': 'flux-system' };
@@ -7,7 +7,7 @@ const edit = 'balsactl edit deployment/web -n shop';
 
 function notesFor(command: string, metadata: object) {
   const deployment = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web', ...metadata } };
-  return withManagerNote({ command } as Finding, deployment).evidence;
+  return withManagerNote({ command } as Cause, deployment).evidence;
 }
 
 t.test('advice to change an object names who would take the change back', async (t) => {

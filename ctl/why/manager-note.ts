@@ -1,7 +1,7 @@
 import { releaseNameAnnotation } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { gitOpsWarning } from '../objects/gitops.ts';
-import type { Finding } from './explanation.ts';
+import type { Cause } from './explanation.ts';
 
 function managerNote(object: KubernetesObject): string | undefined {
   const release = object.metadata?.annotations?.[releaseNameAnnotation];
@@ -10,7 +10,7 @@ function managerNote(object: KubernetesObject): string | undefined {
 }
 
 /** The next Helm upgrade or GitOps sync would take back a correction that is made only to the object. */
-export function withManagerNote<T extends Finding>(finding: T, object: KubernetesObject): T {
+export function withManagerNote<T extends Cause>(finding: T, object: KubernetesObject): T {
   const note = managerNote(object);
   const line = typeof finding.command === 'object' ? finding.command.line : (finding.command ?? '');
   const changesObject =

@@ -3,7 +3,7 @@ import { podsUsing } from '../../daemon/apimachinery/claim-users.ts';
 import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod, PodSpec } from '../../daemon/apimachinery/types/core-v1.ts';
 import { deployments, persistentvolumeclaims, pods } from '../../daemon/apimachinery/types/resources.ts';
-import type { Cause } from './explanation.ts';
+import type { TracedCause } from './explanation.ts';
 import type { Facts } from './facts.ts';
 import { shortName } from './words.ts';
 
@@ -36,7 +36,7 @@ function writersOf({ metadata: { namespace }, spec }: Deployment, facts: Facts):
   });
 }
 
-export function withOneWriter(cause: Cause, facts: Facts): Cause {
+export function withOneWriter(cause: TracedCause, facts: Facts): TracedCause {
   const { command = '' } = cause;
   const [, name, namespace] = changeOfDeployment.exec(typeof command === 'string' ? command : command.line) ?? [];
   const deployment = name && facts.get(deployments, namespace, name, { quiet });

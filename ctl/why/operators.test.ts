@@ -96,7 +96,7 @@ t.test('a custom resource leads to its failing pod first, and a change goes to t
   );
   t.equal(causes[0]!.command, 'balsactl edit database.example.org/db -n default');
   t.equal(stateOf(database('False'), thoroughFacts(held)), '1 of 2 pods ready');
-  t.match(causesOf(database('False'), { pods: [] }), [{ id: 'Condition', severity: 'fault' }]);
+  t.match(causesOf(database('False'), { pods: [] }), [{ id: 'Condition', level: 'down' }]);
 });
 
 t.test('a starting pod excuses only a custom resource that has not been unready for long', async (t) => {
@@ -106,23 +106,23 @@ t.test('a starting pod excuses only a custom resource that has not been unready 
   const causesWith = (condition: object, pod: object = starting) => {
     const metadata = { ...database('False').metadata, creationTimestamp: minutesAgo(600) };
     const resource = { ...type, metadata, status: { conditions: [condition] } };
-    return causesOf(resource, { nodes: cluster.nodes, pods: [pod] }).map(({ id, severity }) => `${id} ${severity}`);
+    return causesOf(resource, { nodes: cluster.nodes, pods: [pod] }).map(({ id, level }) => `${id} ${level}`);
   };
   const unready = (minutes: number) => ({ type: 'Ready', status: 'False', lastTransitionTime: minutesAgo(minutes) });
   const stalled = { type: 'Stalled', status: 'True', lastTransitionTime: minutesAgo(1) };
 
   t.strictSame(causesWith(unready(1)), ['Starting waiting', 'Condition waiting']);
-  t.strictSame(causesWith(unready(60)), ['Condition fault'], 'unready for an hour');
-  t.strictSame(causesWith({ type: 'Ready', status: 'False' }), ['Condition fault'], 'an old resource without a time');
-  t.strictSame(causesWith(stalled), ['Condition fault'], 'the operator has given up');
-  t.strictSame(causesWith(unready(1), instance('db-1', 'primary')), ['Condition fault'], 'no pod is starting');
+  t.strictSame(causesWith(unready(60)), ['Condition down'], 'unready for an hour');
+  t.strictSame(causesWith({ type: 'Ready', status: 'False' }), ['Condition down'], 'an old resource without a time');
+  t.strictSame(causesWith(stalled), ['Condition down'], 'the operator has given up');
+  t.strictSame(causesWith(unready(1), instance('db-1', 'primary')), ['Condition down'], 'no pod is starting');
 });
 
 t.test("an operator's Service without pods is not told to change its selector", async (t) => {
   const held = { nodes: cluster.nodes, pods: [instance('db-1', 'primary')], services: [service('standby')] };
   t.strictSame(causesOf(database('True'), held), [], 'an only instance has no standby');
   t.match(causesOf(service('standby'), held), [
-    { id: 'NoEndpoints', warns: true, command: 'balsactl why database.example.org/db -n default' },
+    { id: 'NoEndpoints', level: 'will-break', command: 'balsactl why database.example.org/db -n default' },
   ]);
 });
 
@@ -136,6 +136,6 @@ t.test('a primary that is slow to stop is a fault while its Service has no endpo
       services: [service('primary')],
     });
 
-  t.match(beside('standby'), [{ id: 'Terminating', severity: 'fault', summary: /no ready endpoint: primary$/ }]);
-  t.match(beside('primary'), [{ id: 'Terminating', severity: 'waiting' }]);
+  t.match(beside('standby'), [{ id: 'Terminating', level: 'down', summary: /no ready endpoint: primary$/ }]);
+  t.match(beside('primary'), [{ id: 'Terminating', level: 'waiting' }]);
 });

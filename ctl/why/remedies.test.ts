@@ -46,7 +46,8 @@ t.test('no command removes the finalizer that keeps the pods and claims of a del
 t.test('a long step is not cut inside a quoted word', async (t) => {
   const name = `${'a'.repeat(300)}'${'b'.repeat(200)}'; touch x; '`;
   const next = `create it, as in ${commandFor({ metadata }, 'kubectl create secret generic', name)}`;
-  const cause = { id: 'MissingSecret', severity: 'fault', summary: '', evidence: [], objects: [], path: [], next };
-  const { causes } = conclude({ object: metadata, state: '', causes: [cause], checked: [], notChecked: [] }, false);
+  const cause = { id: 'MissingSecret', level: 'down', summary: '', evidence: [], objects: [], path: [], next };
+  const found = { object: metadata, state: '', causes: [cause], checked: [], notChecked: [] };
+  const { causes } = conclude(found, cause, false);
   t.equal(causes[0].next, 'create it, as in kubectl create secret generic ...');
 });

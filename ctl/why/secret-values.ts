@@ -1,7 +1,7 @@
 import { referencesOf } from '../../daemon/apimachinery/pod-references.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { secrets } from '../../daemon/apimachinery/types/resources.ts';
-import type { Finding } from './explanation.ts';
+import type { Cause } from './explanation.ts';
 import type { Facts } from './facts.ts';
 
 /** Shorter values would be found in every text. */
@@ -25,7 +25,7 @@ export function hideSecretValues(texts: readonly string[], pod: Pod, facts: Fact
 }
 
 /** A container may print its Secrets. A survey holds none to compare with, so it keeps no container's output. */
-export function withoutSecretValues(finding: Finding, pod: Pod, facts: Facts): Finding {
+export function withoutSecretValues(finding: Cause, pod: Pod, facts: Facts): Cause {
   if (!finding.evidence?.length) return finding;
   if (!facts.thorough) return { ...finding, evidence: [] };
   return { ...finding, evidence: hideSecretValues(finding.evidence, pod, facts) };

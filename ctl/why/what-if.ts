@@ -1,7 +1,7 @@
 /** Runs the checks on a cluster in which some objects are different: as they were before a change, or would be after a command. */
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../daemon/apimachinery/resource.ts';
 import { isDisproved, type Outcome, type Sight } from './disproof.ts';
-import { type Cause, isTrouble, keyOfName, nameOf, type ObjectName } from './explanation.ts';
+import { isTrouble, keyOfName, nameOf, type ObjectName, type TracedCause } from './explanation.ts';
 import type { Facts, Selection } from './facts.ts';
 
 export interface Supposed {
@@ -14,13 +14,13 @@ export interface Supposed {
 export interface Difference {
   readonly gone: ReadonlySet<string>;
   readonly remaining: ReadonlySet<string>;
-  readonly added: readonly Cause[];
+  readonly added: readonly TracedCause[];
 }
 
 export type Suppose = (states: readonly Supposed[]) => Promise<Difference>;
 
 /** Equal for a cause in two walks, although its wording may differ. */
-export const identityOf = ({ id, path }: Cause): string => `${id} ${keyOfName(path.at(-1)!)}`;
+export const identityOf = ({ id, path }: TracedCause): string => `${id} ${keyOfName(path.at(-1)!)}`;
 
 /** Events, logs and requests tell only of the real cluster, so these facts have none. `sights` gets what the last walk could read. */
 function supposedFacts(facts: Facts, states: readonly Supposed[], sights: Map<string, Sight>): Facts {
@@ -96,7 +96,7 @@ function supposedFacts(facts: Facts, states: readonly Supposed[], sights: Map<st
 export function supposer(
   start: KubernetesObject,
   facts: Facts,
-  walk: (start: KubernetesObject, facts: Facts) => Promise<readonly Cause[]>,
+  walk: (start: KubernetesObject, facts: Facts) => Promise<readonly TracedCause[]>,
 ): Suppose {
   const outcomeWith = async (states: readonly Supposed[]): Promise<Outcome> => {
     const own = states.find(({ name }) => keyOfName(name) === keyOfName(nameOf(start)));
@@ -104,7 +104,7 @@ export function supposer(
     const causes = own?.state === null ? [] : await walk(own?.state ?? start, supposedFacts(facts, states, sights));
     return { causes, sights };
   };
-  const troubleIn = ({ causes }: Outcome): Map<string, Cause> =>
+  const troubleIn = ({ causes }: Outcome): Map<string, TracedCause> =>
     new Map(causes.filter(isTrouble).map((cause) => [identityOf(cause), cause]));
   let known: Outcome | undefined;
   return async (states) => {
@@ -113,8 +113,8 @@ export function supposer(
     const [before, after] = [troubleIn(present), troubleIn(supposed)];
     // Only faults of the changed objects count as new: others may just have been hidden by the fault that is gone.
     const touched = new Set(states.map(({ name }) => keyOfName(name)));
-    const isNew = ([identity, { severity, path }]: [string, Cause]): boolean =>
-      severity === 'fault' && !before.has(identity) && touched.has(keyOfName(path.at(-1)!));
+    const isNew = ([identity, { level, path }]: [string, TracedCause]): boolean =>
+      level === 'down' && !before.has(identity) && touched.has(keyOfName(path.at(-1)!));
     return {
       gone: new Set([...before.values()].filter((cause) => isDisproved(cause, present, supposed)).map(identityOf)),
       remaining: new Set(after.keys()),

@@ -1,8 +1,6 @@
-// The record of a problem. `balsactl status`, the console, the metrics and the notifications all present it.
+// A finding of a rule. `balsactl status`, the console, the metrics and the notifications all present it.
 import { shellWord } from '../lib/shell-quote.ts';
-
-/** `down` makes `balsactl status` exit with 1, and its message is urgent. What is intended is no problem at all. */
-export type Level = 'down' | 'will-break';
+import type { Finding, ProblemLevel, Standing } from './finding.ts';
 
 /** A Kubernetes object, or a `Cluster`, `Server` or `Component`. */
 export interface Subject {
@@ -22,13 +20,14 @@ export interface NextStep {
  * Messages leave the cluster, and an administrator pastes their commands into a shell. So every field but `quoted`
  * is in Balsa's own words, with no other input than numbers and names that the API has validated.
  */
-export interface Problem {
+export interface Problem extends Finding, Standing {
   /** The same for as long as the problem lasts, such as `node/a` or `deployment/shop/web`. */
   readonly id: string;
   /** One word, such as `NodeLost` or `CrashLoopBackOff`. */
   readonly kind: string;
   readonly object: Subject;
-  readonly level: Level;
+  /** The message of `down` is urgent. What is intended is no problem at all. */
+  readonly level: ProblemLevel;
   /** In ms since the epoch, if the cluster has recorded it. */
   readonly since?: number | undefined;
   /** Names the object, and says what is wrong with it. */
@@ -52,8 +51,6 @@ export interface Problem {
   readonly planned?: 'reboot' | 'switch' | undefined;
   /** It lasts until a user decides, so it is sent at once, and again if `next` changes. */
   readonly needsDecision?: boolean | undefined;
-  /** Of a warning: something has failed already, although nothing is down. */
-  readonly hasFailed?: boolean | undefined;
   /** The rule that has found it. */
   readonly rule?: string | undefined;
 }

@@ -8,7 +8,7 @@ import {
   rolebindings,
   services,
 } from '../../../daemon/apimachinery/types/resources.ts';
-import { type Cause, type CauseId, keyOfName, nameOf } from '../explanation.ts';
+import { type CauseId, keyOfName, nameOf, type TracedCause } from '../explanation.ts';
 import { blame, coincidences, type Evidence } from './blame.ts';
 import { type Change, nameAt, type Timeline } from './recorded-changes.ts';
 import { failingSince, suspectsFor } from './suspects.ts';
@@ -60,7 +60,7 @@ const revoked = (minutes: number, subject: object): Change =>
 
 async function isBlamed(change: Change, id: CauseId = 'CrashLoop'): Promise<boolean> {
   const path = [nameOf(pod)];
-  const cause: Cause = { id, severity: 'fault', summary: 'DB_HOST is wrong', evidence: [], objects: path, path };
+  const cause: TracedCause = { id, level: 'down', summary: 'DB_HOST is wrong', evidence: [], objects: path, path };
   const evidence: Evidence = {
     timelines: new Map<string, Timeline>([
       [keyOfName(nameOf(workload(0))), { changes: [], states }],

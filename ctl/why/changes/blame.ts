@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { FieldChange } from '../../history/field-changes.ts';
 import { asRestored } from '../../undo/index.ts';
-import { type Cause, type CauseId, isFault, isSymptom, keyOfName, nameOf } from '../explanation.ts';
+import { type CauseId, isFault, isSymptom, keyOfName, nameOf, type TracedCause } from '../explanation.ts';
 import { quotes } from '../settings/log-errors.ts';
 import { identityOf, type Suppose, type Supposed } from '../what-if.ts';
 import { type Change, nameAt, type Timeline } from './recorded-changes.ts';
@@ -39,7 +39,7 @@ export interface Evidence {
   /** The changes whose undo was simulated, each with the causes that then disappeared. */
   readonly proven: Map<Change, ReadonlySet<string>>;
   /** The pod that has a cause, if any, and the workload at the top of its owners. */
-  subjectOf(cause: Cause): { object: KubernetesObject; pod?: Pod; workload: KubernetesObject } | undefined;
+  subjectOf(cause: TracedCause): { object: KubernetesObject; pod?: Pod; workload: KubernetesObject } | undefined;
 }
 
 export const allChanges = (timelines: Evidence['timelines']): Change[] =>
@@ -66,12 +66,12 @@ function marksOf(change: Change, field: FieldChange): string[] {
   return [...names, ...differing.filter((word) => !isWhole || /[^a-z]/.test(word))];
 }
 
-export function isNamedBy({ summary, evidence }: Cause, change: Change, field: FieldChange): boolean {
+export function isNamedBy({ summary, evidence }: TracedCause, change: Change, field: FieldChange): boolean {
   const text = [summary, ...evidence].join('\n');
   return marksOf(change, field).some((mark) => quotes(text, mark));
 }
 
-export function names(cause: Cause, change: Change): boolean {
+export function names(cause: TracedCause, change: Change): boolean {
   const { type, fields, place } = change;
   if (type !== 'Deleted') return fields.some((field) => isNamedBy(cause, change, field));
   const hasKind = cause.summary.toLowerCase().includes(place.resource.kind.toLowerCase());
@@ -121,7 +121,7 @@ const decidingFields: Partial<Record<CauseId, RegExp>> = {
 };
 
 /** The changes that came before a failure began and can have its effect, newest first. */
-function possibleChanges(cause: Cause, { timelines, subjectOf, now }: Evidence): Change[] {
+function possibleChanges(cause: TracedCause, { timelines, subjectOf, now }: Evidence): Change[] {
   const { object, pod, workload } = subjectOf(cause) ?? {};
   const own = timelines.get(keyOfName(workload ? nameOf(workload) : cause.path.at(-1)!));
   const began = failingSince(object ?? own?.states.at(-1)?.object, own, now);
@@ -132,7 +132,7 @@ function possibleChanges(cause: Cause, { timelines, subjectOf, now }: Evidence):
   return deciding ? earlier.filter(({ fields }) => fields.some(({ path }) => deciding.test(path))) : earlier;
 }
 
-function ofWorkload(cause: Cause, evidence: Evidence): Blame | undefined {
+function ofWorkload(cause: TracedCause, evidence: Evidence): Blame | undefined {
   const { pod, workload } = evidence.subjectOf(cause) ?? {};
   const own = workload && evidence.timelines.get(keyOfName(nameOf(workload)));
   if (own === undefined) return undefined;
@@ -151,10 +151,14 @@ function ofWorkload(cause: Cause, evidence: Evidence): Blame | undefined {
 }
 
 /** `causes`: faults and warnings, the most telling first. `since`: when the application was created. */
-export async function blame(causes: readonly Cause[], evidence: Evidence, since: number): Promise<Map<Cause, Blame>> {
+export async function blame(
+  causes: readonly TracedCause[],
+  evidence: Evidence,
+  since: number,
+): Promise<Map<TracedCause, Blame>> {
   await proofs(evidence, since + 30_000);
   const proven = [...evidence.proven].sort(([a], [b]) => b.revision - a.revision);
-  const blamed = new Map<Cause, Blame>();
+  const blamed = new Map<TracedCause, Blame>();
   for (const cause of causes) {
     const [change] = proven.find(([, gone]) => gone.has(identityOf(cause))) ?? [];
     const candidates = isSymptom(cause) ? possibleChanges(cause, evidence) : allChanges(evidence.timelines);
@@ -172,7 +176,7 @@ export async function blame(causes: readonly Cause[], evidence: Evidence, since:
 }
 
 /** Returns the recent changes of the failing object and of what it uses, when no evidence points to one. */
-export function coincidences(cause: Cause, evidence: Evidence): Blame | undefined {
+export function coincidences(cause: TracedCause, evidence: Evidence): Blame | undefined {
   if (!isSymptom(cause) && cause.id !== 'Condition') return undefined;
   const { pod, workload } = evidence.subjectOf(cause) ?? {};
   const own = (workload ? [nameOf(workload)] : cause.path).map(keyOfName);

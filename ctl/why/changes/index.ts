@@ -8,16 +8,7 @@ import type { ControlClient } from '../../../proto/generated/balsa/control/v1/co
 import { rawText } from '../../client/raw.ts';
 import type { GetText } from '../../history/pages.ts';
 import { ranked } from '../conclusion.ts';
-import {
-  type Cause,
-  isFault,
-  isSymptom,
-  isTrouble,
-  keyOfName,
-  type NotChecked,
-  nameOf,
-  warning,
-} from '../explanation.ts';
+import { isFault, isSymptom, isTrouble, keyOfName, type NotChecked, nameOf, type TracedCause } from '../explanation.ts';
 import type { Place } from '../facts.ts';
 import { shortName } from '../words.ts';
 import {
@@ -54,7 +45,7 @@ export interface Inquiry extends Omit<Evidence, 'timelines' | 'proven'> {
 }
 
 export interface Answer {
-  readonly causes: Cause[];
+  readonly causes: TracedCause[];
   readonly checked: string[];
   readonly notChecked: NotChecked[];
 }
@@ -97,7 +88,7 @@ class HistoryReader {
 }
 
 /** The causes that can follow from the deletion of an object that nothing names. */
-const mayLackObject = (cause: Cause): boolean =>
+const mayLackObject = (cause: TracedCause): boolean =>
   isSymptom(cause) || ['SelectorMatchesNothing', 'NetworkPolicy', 'Implausible', 'MissingService'].includes(cause.id);
 
 const verdicts: Readonly<Record<Link, (changes: string) => string>> = {
@@ -108,11 +99,11 @@ const verdicts: Readonly<Record<Link, (changes: string) => string>> = {
 };
 
 async function withBlame(
-  cause: Cause,
+  cause: TracedCause,
   { link, changes }: Blame,
   timelines: Evidence['timelines'],
   inquiry: Inquiry,
-): Promise<Cause> {
+): Promise<TracedCause> {
   const [change] = changes as [Change];
   const hasRemedy = typeof cause.command === 'object' && !cause.command.line.startsWith('balsactl edit');
   const isClear = { proven: true, named: !hasRemedy, since: !hasRemedy && isSymptom(cause), time: false }[link];
@@ -145,14 +136,18 @@ async function withBlame(
   };
 }
 
-async function explained(causes: readonly Cause[], reader: HistoryReader, inquiry: Inquiry): Promise<Cause[]> {
+async function explained(
+  causes: readonly TracedCause[],
+  reader: HistoryReader,
+  inquiry: Inquiry,
+): Promise<TracedCause[]> {
   const { timelines } = reader;
   const { start, now } = inquiry;
   const troubles = causes.filter(isTrouble).slice(0, maxCauses);
   const evidence = { ...inquiry, timelines, proven: new Map() };
   const born = Date.parse(start.metadata?.creationTimestamp ?? '') || 0;
   let blamed = await blame(troubles, evidence, born);
-  const [first] = troubles as [Cause];
+  const [first] = troubles as [TracedCause];
   const namespace = first.path.at(-1)?.namespace;
   // This makes the server read its history of that period, so it is asked only when nothing else explains a fault.
   if (!blamed.has(first) && namespace && mayLackObject(first)) {
@@ -163,7 +158,7 @@ async function explained(causes: readonly Cause[], reader: HistoryReader, inquir
   const guess = blamed.size === 0 && start.kind !== 'Namespace' ? coincidences(first, evidence) : undefined;
   if (guess) blamed.set(first, guess);
   const told = new Set<Change>();
-  const result: Cause[] = [];
+  const result: TracedCause[] = [];
   for (const cause of causes) {
     const found = blamed.get(cause);
     const isNew = found?.changes.some((change) => !told.has(change));
@@ -183,16 +178,16 @@ function lastChange(timelines: Evidence['timelines'], now: number): string[] {
 }
 
 /** A host that no Service has may be an unused default, unless there was such a Service. */
-function withDeletedServices(causes: readonly Cause[], timelines: Evidence['timelines']): Cause[] {
+function withDeletedServices(causes: readonly TracedCause[], timelines: Evidence['timelines']): TracedCause[] {
   const deletions = allChanges(timelines).filter(({ type }) => type === 'Deleted');
-  const severity = causes.some(isFault) ? ({ severity: 'fault' } as const) : warning;
-  const isDeleted = (cause: Cause): boolean =>
+  const level = causes.some(isFault) ? 'down' : 'will-break';
+  const isDeleted = (cause: TracedCause): boolean =>
     cause.id === 'MissingService' && !isTrouble(cause) && deletions.some((change) => names(cause, change));
-  return ranked(causes.map((cause) => (isDeleted(cause) ? { ...cause, ...severity } : cause)));
+  return ranked(causes.map((cause) => (isDeleted(cause) ? { ...cause, level } : cause)));
 }
 
 /** `found` are in the order of the answer. Without a history they stay as they are. */
-export async function withChanges(found: readonly Cause[], inquiry: Inquiry): Promise<Answer> {
+export async function withChanges(found: readonly TracedCause[], inquiry: Inquiry): Promise<Answer> {
   const reader = new HistoryReader(inquiry.client);
   if (found.some(isTrouble) || inquiry.start.kind !== 'Namespace') await reader.read(inquiry.places);
   const causes = withDeletedServices(found, reader.timelines);

@@ -3,7 +3,7 @@ import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/re
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { topOwner } from '../checks/pod-owner.ts';
-import { type Cause, type CauseId, isTrouble, keyOfName } from '../explanation.ts';
+import { type CauseId, isTrouble, keyOfName, type TracedCause } from '../explanation.ts';
 import type { Facts, Place } from '../facts.ts';
 import { nameAt } from './recorded-changes.ts';
 
@@ -29,7 +29,7 @@ function placeOf({ apiVersion = '', kind = '', metadata }: KubernetesObject, fac
 export function placesOf(
   visited: readonly KubernetesObject[],
   asked: readonly Place[],
-  causes: readonly Cause[],
+  causes: readonly TracedCause[],
   facts: Facts,
 ): Place[] {
   const troubles = causes.filter(isTrouble);
@@ -60,7 +60,7 @@ export function placesOf(
 }
 
 /** The pod that has a cause, if any, and the workload that a user would change. */
-export function subjectOf(cause: Cause, visited: readonly KubernetesObject[], facts: Facts) {
+export function subjectOf(cause: TracedCause, visited: readonly KubernetesObject[], facts: Facts) {
   const { kind, namespace, name } =
     cause.path.findLast((one) => /^(Pod|ReplicaSet|Job|Deployment|StatefulSet|DaemonSet|CronJob)$/.test(one.kind)) ??
     {};

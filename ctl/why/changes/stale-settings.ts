@@ -3,7 +3,7 @@
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { ConfigMap, Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type Cause, type Finding, keyOfName, nameOf, type ObjectName, warning } from '../explanation.ts';
+import { type Cause, keyOfName, nameOf, type ObjectName, type TracedCause } from '../explanation.ts';
 import { shortName } from '../words.ts';
 import type { Change, Timeline } from './recorded-changes.ts';
 import { changeLines, objectOf } from './wording.ts';
@@ -36,7 +36,7 @@ const dataOf = (state: KubernetesObject | undefined): Record<string, string> => 
   return { ...data, ...binaryData };
 };
 
-function staleIn(pod: Pod, container: Container, { changes, states }: Timeline, now: number): Finding | [] {
+function staleIn(pod: Pod, container: Container, { changes, states }: Timeline, now: number): Cause | [] {
   const change = changes.at(-1);
   if (
     change?.type !== 'Modified' ||
@@ -59,7 +59,7 @@ function staleIn(pod: Pod, container: Container, { changes, states }: Timeline, 
   const use = keys.map((key) => fixedUse(pod, container, change, key)).find(Boolean);
   if (use === undefined) return [];
   return {
-    ...warning,
+    level: 'will-break',
     id: 'StaleSettings',
     summary: `container ${container.name} still uses the old values of ${shortName(objectOf(change))}: ${use} is read only at the start`,
     evidence: changeLines(change, change.fields, now),
@@ -73,7 +73,7 @@ export function staleSettings(
   timelines: readonly Timeline[],
   start: ObjectName,
   now: number,
-): Cause[] {
+): TracedCause[] {
   return pods.flatMap((pod) => {
     const name = nameOf(pod);
     const path = keyOfName(start) === keyOfName(name) ? [name] : [start, name];

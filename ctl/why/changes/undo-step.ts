@@ -4,13 +4,13 @@ import type { ControlClient } from '../../../proto/generated/balsa/control/v1/co
 import { typedName } from '../../objects/objects.ts';
 import { planUndo, undoApi } from '../../undo/index.ts';
 import { refusalText } from '../dry-run.ts';
-import type { Cause, Step } from '../explanation.ts';
+import type { Step, TracedCause } from '../explanation.ts';
 import { count } from '../words.ts';
 import type { Change } from './recorded-changes.ts';
 import { objectOf, undoLine } from './wording.ts';
 
 /** Restoring these can delete data, or start a database on an empty volume. */
-export function concernsData({ id }: Cause, { place, fields, type, before }: Change, later: number): boolean {
+export function concernsData({ id }: TracedCause, { place, fields, type, before }: Change, later: number): boolean {
   const { kind } = place.resource;
   // A newer program that has run may have converted its files.
   const hasVolumes = /"(persistentVolumeClaim|volumeClaimTemplates|hostPath)"/.test(
@@ -45,7 +45,7 @@ function advice({ type, place, before, manager, isRecreated }: Change, later: nu
 /** Plans the undo, which includes a dry run. Returns why it cannot be offered, if so. `later`: the object's changes since. */
 export async function undoStep(
   client: ControlClient,
-  cause: Cause,
+  cause: TracedCause,
   change: Change,
   later: number,
 ): Promise<Step | string> {

@@ -12,8 +12,9 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { Event, Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
+import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { type Advice, adviceFor } from '../advice.ts';
-import type { Finding } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { annotateCommand } from '../remedies.ts';
 import { lastEdited } from '../words.ts';
@@ -35,22 +36,19 @@ const orderAdvice: Advice = [
   [/^/, 'let the servers reach the CA, and check the settings acme-server and acme-email'],
 ];
 
-/** The leader batches changes before its first event. */
-const firstEventMs = 10_000;
-
 /** A Secret that is missing or has expired without an event: nothing works on it. */
 function unattended(
   owner: KubernetesObject,
   subject: string,
   secret: Secret | null | undefined,
   now: number,
-): Finding | undefined {
+): Cause | undefined {
   const read = readTlsSecret(secret ?? undefined);
   const hasExpired = typeof read !== 'string' && Date.parse(new X509Certificate(read.pem).validTo) < now;
   if ((secret !== null && !hasExpired) || certManagerAnnotationOf(owner)) return undefined;
   return {
     id: 'Certificate',
-    severity: now - lastEdited(owner) < firstEventMs ? 'waiting' : 'fault',
+    level: levelAfter(now - lastEdited(owner), graceMs.order),
     summary: `${subject} ${hasExpired ? 'has expired, and nothing renews it' : 'has not been ordered'}`,
     next: 'set acme-email with balsactl config set, if this shows none',
     command: 'balsactl config get acme-email',
@@ -63,7 +61,7 @@ export function checkIssuance(
   name: string,
   facts: Facts,
   namespace = owner.metadata?.namespace,
-): Finding | undefined {
+): Cause | undefined {
   if (!asksForCertificates(owner)) return undefined;
   if (certManagerAnnotationOf(owner) && hasCertificate(owner, name, facts)) return undefined;
   const event = newestEvent(owner, name, facts);
@@ -71,22 +69,22 @@ export function checkIssuance(
   const isUnusable = secret === null || (secret !== undefined && typeof readTlsSecret(secret) === 'string');
   const subject = `its certificate ${name}`.trim();
   if (event === undefined) return name === '' ? undefined : unattended(owner, subject, secret, facts.now);
-  const findings: Partial<Record<CertificateReason, Omit<Finding, 'id'>>> = {
-    CertificateOrdered: { severity: isUnusable ? 'waiting' : 'note', summary: `${subject} is being issued` },
+  const findings: Partial<Record<CertificateReason, Omit<Cause, 'id'>>> = {
+    CertificateOrdered: { level: isUnusable ? 'waiting' : 'note', summary: `${subject} is being issued` },
     CertificateFailed: {
-      severity: 'fault',
+      level: 'down',
       summary: `${subject} cannot be issued`,
       next: `${adviceFor(orderAdvice, event.message ?? '')}; then wait, or try again now`,
       command: annotateCommand(owner, retryAnnotation, String(Math.floor(facts.now / 1000))),
     },
     CertificateRefused: {
       // The user may have provided it, as for a wildcard.
-      severity: secret && !isUnusable && !secret.metadata.annotations?.[serverAnnotation] ? 'note' : 'fault',
+      level: secret && !isUnusable && !secret.metadata.annotations?.[serverAnnotation] ? 'note' : 'down',
       summary: `${subject} is not issued as asked`,
       next: "name a TLS Secret and only this namespace's public hosts, without wildcards, and on a Gateway add an HTTP listener; or provide the Secret yourself",
     },
     CertificateNotManaged: {
-      severity: isUnusable ? 'fault' : 'note',
+      level: isUnusable ? 'down' : 'note',
       summary: `Balsa does not issue ${subject}`,
       next: 'to have it issued, name a Secret that does not exist yet, and remove any annotation of cert-manager',
     },

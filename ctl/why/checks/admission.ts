@@ -14,7 +14,7 @@ import {
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Advice, adviceFor } from '../advice.ts';
-import { type CauseId, type Finding, isFault } from '../explanation.ts';
+import { type Cause, type CauseId, isFault } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { createCommand } from '../remedies.ts';
@@ -29,7 +29,7 @@ interface Refused {
   readonly walk: Walk;
 }
 
-const fault = (finding: Omit<Finding, 'severity'>): Finding => ({ ...finding, severity: 'fault' });
+const fault = (finding: Omit<Cause, 'level'>): Cause => ({ ...finding, level: 'down' });
 
 const createAdvice: Advice = [
   [/no PriorityClass/, 'create that PriorityClass, or remove priorityClassName'],
@@ -71,7 +71,7 @@ function webhookDown({ parts: [name = '', error = ''], walk: { facts, follow } }
 /** A refusal that a change of the pod template ends. The pattern's last group is the evidence. */
 const ofTemplate =
   (id: CauseId, words: (first: string, namespace: string, facts: Facts) => [summary: string, next: string]) =>
-  ({ owner, parts, walk }: Refused): Finding => {
+  ({ owner, parts, walk }: Refused): Cause => {
     const [summary, next] = words(parts[0] ?? '', owner.metadata?.namespace ?? '', walk.facts);
     const evidence = id === 'PodSecurity' ? parts.at(-1)?.split(/(?<=\)), /) : parts.slice(-1);
     return fault({ id, summary, evidence, ...changeTemplate(owner, walk, next) });
@@ -214,18 +214,18 @@ const lifted: readonly (readonly [RegExp, (parts: readonly string[], namespace: 
 ];
 
 /** Explains the message with which the API refused a controller. */
-export function explainRefusal(owner: KubernetesObject, message: string, walk: Walk): readonly Finding[] {
+export function explainRefusal(owner: KubernetesObject, message: string, walk: Walk): readonly Cause[] {
   const [obstacle, isGone] = lifted.find(([row]) => row.test(message)) ?? [];
   if (isGone?.(obstacle!.exec(message)!.slice(1), owner.metadata?.namespace ?? '', walk.facts)) {
     const summary = 'its pods are no longer refused, and its controller will try again';
-    return [{ id: 'CreateFailed', severity: 'waiting', summary, evidence: [`the last attempt: ${message}`] }];
+    return [{ id: 'CreateFailed', level: 'waiting', summary, evidence: [`the last attempt: ${message}`] }];
   }
   const [pattern, explain] = refusals.find(([row]) => row.test(message))!;
   return findingsOf(explain({ owner, parts: pattern.exec(message)!.slice(1), walk }));
 }
 
 /** Explains a controller's last attempt to create a pod, if that failed. */
-export function checkLastCreate(owner: KubernetesObject, walk: Walk): readonly Finding[] {
+export function checkLastCreate(owner: KubernetesObject, walk: Walk): readonly Cause[] {
   const attempts = walk.facts.events(owner).filter(({ reason }) => /^(Failed|Successful)Create$/.test(reason ?? ''));
   // Times are whole seconds, and a batch of pods may be accepted in part.
   const failure = attempts.find(

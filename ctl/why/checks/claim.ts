@@ -6,19 +6,16 @@ import {
   pods,
   storageclasses,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { type Advice, adviceFor } from '../advice.ts';
-import { type Finding, isFault } from '../explanation.ts';
+import { type Cause, isFault, isMild } from '../explanation.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
 import { commandFor, since, some } from '../words.ts';
 import { checkClaimSpace } from './health-rules.ts';
 import { checkBoundVolume } from './missing-volume.ts';
 import { checkCandidates, checkUnusedVolume, freeInOtherClasses } from './volume.ts';
-
-/** How long a claim may wait for a volume that exists or that Balsa makes, and for one of another provisioner. */
-const bindingMs = 5_000;
-const provisioningMs = 60_000;
 
 const bindingAdvice: Advice = [
   [/already bound/, "name another volume; if that one's claim is deleted, remove the uid from its claimRef"],
@@ -41,7 +38,7 @@ const lost: Check<Claim> = (claim) =>
   claim.status?.phase === 'Lost'
     ? {
         id: 'ClaimLost',
-        severity: 'fault',
+        level: 'down',
         summary: `its PersistentVolume ${claim.spec.volumeName} is gone, or belongs to another claim`,
         next: 'create that PersistentVolume again, for the same storage',
       }
@@ -51,7 +48,7 @@ const missingVolume: Check<Claim> = ({ spec: { volumeName } }, { facts }) =>
   volumeName && facts.get(persistentvolumes, undefined, volumeName) === null
     ? {
         id: 'ClaimUnbound',
-        severity: 'fault',
+        level: 'down',
         summary: `PersistentVolume ${volumeName} does not exist${didYouMean(volumeName, namesOf(facts, persistentvolumes))}`,
         next: 'create that volume, or create the claim again without volumeName',
       }
@@ -62,7 +59,7 @@ const missingClass: Check<Claim> = ({ spec: { storageClassName: name, volumeName
   const classes = namesOf(facts, storageclasses);
   return {
     id: 'MissingStorageClass',
-    severity: 'fault',
+    level: 'down',
     summary: `StorageClass ${name} does not exist${didYouMean(name, classes)}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
     next: "create that class, or create the claim again with another; a claim's class cannot be changed, and a StatefulSet takes it from its volumeClaimTemplates",
@@ -84,7 +81,7 @@ const firstConsumer: Check<Claim> = (claim, { facts, follow }) => {
   if (faults.length > 0) return faults;
   return {
     id: 'WaitForFirstConsumer',
-    severity: users?.length ? 'waiting' : 'note',
+    level: users?.length ? 'waiting' : 'note',
     summary: `it gets its volume once a pod that uses it is scheduled (WaitForFirstConsumer)${users?.length === 0 ? ', and no pod uses it yet' : ''}`,
   };
 };
@@ -98,7 +95,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
   if (event?.type === 'Warning')
     return {
       ...found,
-      severity: 'fault',
+      level: 'down',
       summary: 'it gets no volume',
       evidence: [event.message ?? '', ...freeInOtherClasses(claim, facts)],
       next:
@@ -109,7 +106,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
   if (storageClass === null || storageClass.provisioner === 'kubernetes.io/no-provisioner')
     return {
       ...found,
-      severity: waited < bindingMs ? 'waiting' : 'fault',
+      level: levelAfter(waited, graceMs.binding),
       summary: `no PersistentVolume matches it, and ${storageClass ? `StorageClass ${storageClassName} provisions none` : 'it has no StorageClass'}`,
       evidence: [
         `it wants ${resources?.requests?.['storage']}, ${accessModes.join(' and ')}`,
@@ -120,7 +117,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
     };
   return {
     ...found,
-    severity: waited < provisioningMs ? 'waiting' : 'fault',
+    level: levelAfter(waited, graceMs.provisioning),
     summary: `the provisioner ${storageClass.provisioner} has not made its volume`,
     next: `install or start ${storageClass.provisioner}, or create the claim again with another storageClassName`,
   };
@@ -140,20 +137,20 @@ export const claimState = ({ spec, status }: Claim): string =>
 export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
   if (pod.status?.phase !== 'Pending') return undefined;
   const { namespace } = pod.metadata;
-  return podInfoOf(pod).claims.flatMap((name): Finding | Finding[] => {
+  return podInfoOf(pod).claims.flatMap((name): Cause | Cause[] => {
     const claim = facts.get(persistentvolumeclaims, namespace, name);
     if (claim !== null)
       return claim
         ? follow(claim).filter(
-            ({ id, severity, path }) =>
-              id !== 'WaitForFirstConsumer' && id !== 'VolumeSpace' && severity !== 'note' && path.length === 1,
+            (one) =>
+              one.id !== 'WaitForFirstConsumer' && one.id !== 'VolumeSpace' && !isMild(one) && one.path.length === 1,
           )
         : [];
     // The claim of an ephemeral volume is created after the pod.
     if (!pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name)) return [];
     return {
       id: 'MissingClaim',
-      severity: 'fault',
+      level: 'down',
       summary: `PersistentVolumeClaim ${name} does not exist${didYouMean(name, namesOf(facts, persistentvolumeclaims, namespace))}`,
       evidence: inOtherNamespaces(facts, persistentvolumeclaims, name),
       next: 'create the claim, or set claimName to one of those that exist',

@@ -37,29 +37,29 @@ function causesOf(object, { client, leader = [], waits = false } = {}) {
     thorough: true,
     serverComponents: () => new Map([['server', leader]]),
   });
-  const found = waits ? [{ id: 'RollingOut', severity: 'waiting', summary: '' }] : [];
+  const found = waits ? [{ id: 'RollingOut', level: 'waiting', summary: '' }] : [];
   return walkFrom(object, (one, walk) => withComponents(one, found, walk), facts, { client })
-    .filter(({ severity }) => severity !== 'waiting')
-    .map(({ severity, summary, objects }) => `${severity} ${objects[0].name} ${/component (\S+)/.exec(summary)[1]}`);
+    .filter(({ level }) => level !== 'waiting')
+    .map(({ level, summary, objects }) => `${level} ${objects[0].name} ${/component (\S+)/.exec(summary)[1]}`);
 }
 
 t.test('a failing component is a cause where it matters', async (t) => {
-  t.same(causesOf(podOn('a', running)), ['note a dns', 'note a network']);
-  t.same(causesOf(podOn('a', crashed)), ['fault a dns', 'fault a network']);
-  t.same(causesOf(podOn('a', { waiting: { reason: 'ContainerCreating' } })), ['note a dns', 'fault a network']);
-  t.same(causesOf(podOn('a', { waiting: { reason: 'ErrImagePull' } })), ['note a dns', 'note a network']);
+  t.same(causesOf(podOn('a', running)), ['will-break a dns', 'will-break a network']);
+  t.same(causesOf(podOn('a', crashed)), ['down a dns', 'down a network']);
+  t.same(causesOf(podOn('a', { waiting: { reason: 'ContainerCreating' } })), ['will-break a dns', 'down a network']);
+  t.same(causesOf(podOn('a', { waiting: { reason: 'ErrImagePull' } })), ['will-break a dns', 'will-break a network']);
   t.same(causesOf(podOn('a', crashed, { hostNetwork: true })), []);
-  t.same(causesOf(service({ clusterIP: '10.96.0.9' })), ['fault a dns', 'fault b proxy']);
-  t.same(causesOf(service({ clusterIP: '10.96.0.9' }), { client: podOn('b', running) }), ['fault b proxy']);
-  t.same(causesOf(service({ clusterIP: 'None' })), ['fault a dns']);
+  t.same(causesOf(service({ clusterIP: '10.96.0.9' })), ['down a dns', 'down b proxy']);
+  t.same(causesOf(service({ clusterIP: '10.96.0.9' }), { client: podOn('b', running) }), ['down b proxy']);
+  t.same(causesOf(service({ clusterIP: 'None' })), ['down a dns']);
 });
 
 t.test("the leader's components, on a server without a Node", async (t) => {
   const leader = [row('leader', 'running'), row('scheduler', 'failed'), row('controllers', 'starting')];
-  t.same(causesOf(podOn(undefined), { leader, waits: true }), ['fault server scheduler']);
+  t.same(causesOf(podOn(undefined), { leader, waits: true }), ['down server scheduler']);
   t.same(causesOf(deployment, { leader, waits: true }), [], 'a change of leader');
-  t.same(causesOf(deployment, { leader: [...leader, row('leadership')], waits: true }), ['fault server controllers']);
-  t.same(causesOf(deployment, { leader: leader.slice(0, 1), waits: true }), ['fault web controllers'], 'disabled');
+  t.same(causesOf(deployment, { leader: [...leader, row('leadership')], waits: true }), ['down server controllers']);
+  t.same(causesOf(deployment, { leader: leader.slice(0, 1), waits: true }), ['down web controllers'], 'disabled');
 });
 
 t.test('a ready pod on a silent node', async (t) => {

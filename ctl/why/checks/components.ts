@@ -19,18 +19,18 @@ import { effects, hasWarning, kinds } from '../../../daemon/health/rules/compone
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import type { Component } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { type Cause, type CauseId, type Finding, isFault, isNote, warning } from '../explanation.ts';
+import { asWarning, type Cause, type CauseId, isFault, isMild, type TracedCause } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 import { since } from '../words.ts';
 import { gatewayClasses } from './gateway.ts';
 import { troubledNodes } from './pod-node.ts';
 import { usesClusterDns } from './service-client.ts';
 
-function findingOf(node: string, { name, state, message }: Component): Finding {
+function findingOf(node: string, { name, state, message }: Component): Cause {
   const effect = own(effects, name);
   return {
     id: 'ComponentFailed',
-    severity: 'fault',
+    level: 'down',
     summary: `the node's component ${name} is ${state}${effect ? `, so ${effect}` : ''}`,
     evidence: [message],
     next: `fix the error above on node ${node}, where journalctl -u balsad has more; balsad keeps trying`,
@@ -50,12 +50,12 @@ function failuresOf(node: Node | undefined, answered: readonly Component[] | und
 }
 
 /** The warnings that `balsactl status` shows, also those about the whole cluster. */
-const warningsOf = (components: readonly Component[] | undefined): Finding[] =>
+const warningsOf = (components: readonly Component[] | undefined): Cause[] =>
   (components ?? []).filter(hasWarning).map(({ kind = '', message }) => {
     const { advice = 'see the state of the cluster', command } = own(kinds, kind)?.next ?? runStatus;
     return {
       id: 'NodeProblem',
-      ...warning,
+      level: 'will-break',
       summary: message,
       next: advice,
       command: command && commandText(command),
@@ -87,7 +87,7 @@ export const checkServer: Check<KubernetesObject> = ({ metadata }, { facts }) =>
     return [...failuresOf(undefined, answered).map((component) => findingOf(name, component)), ...warningsOf(answered)];
   return {
     id: 'NodeNotReady',
-    severity: 'fault',
+    level: 'down',
     summary: 'the server does not answer',
     next: 'check that the machine is up and runs balsad; on that node, run',
     command: 'balsactl doctor',
@@ -185,11 +185,11 @@ const dependencies: Readonly<Record<string, Dependencies<never>>> = {
 const builtIn = /^(v1$|(apps|batch|(gateway\.)?networking\.k8s\.io)\/)/;
 
 /** The failing components that matter to an object, beside what its own checks have `found`. A survey shows them at the node. */
-function failingFor(object: KubernetesObject, found: readonly Finding[], walk: Walk): Cause[] {
+function failingFor(object: KubernetesObject, found: readonly Cause[], walk: Walk): TracedCause[] {
   const { facts } = walk;
   const dependenciesOf = builtIn.test(object.apiVersion ?? '') ? own(dependencies, object.kind ?? '') : undefined;
   if (dependenciesOf === undefined || !facts.thorough) return [];
-  const isSound = found.every(isNote);
+  const isSound = found.every(isMild);
   const needed = dependenciesOf(object as never, isSound, walk);
   const failing = troubledNodes(facts, { quiet: true });
   const servers = isSound && failing.size === 0 ? undefined : facts.serverComponents();
@@ -199,7 +199,7 @@ function failingFor(object: KubernetesObject, found: readonly Finding[], walk: W
       if (dependency === undefined) return [];
       const place = [{ apiVersion: 'v1', kind: 'Node', name }];
       const cause = { ...findingOf(name, component), evidence: [component.message], objects: place, path: place };
-      return dependency.isCause ? cause : { ...cause, ...warning };
+      return dependency.isCause ? cause : asWarning(cause);
     }),
   );
 }
@@ -208,8 +208,8 @@ function failingFor(object: KubernetesObject, found: readonly Finding[], walk: W
 const leaseTimeoutMs = 60_000;
 
 /** With `--disable controllers`, another controller manager should hold their Lease. */
-function withoutControllers(object: KubernetesObject, found: readonly Finding[], { facts }: Walk): Finding[] {
-  const waits = found.some(({ severity }) => severity === 'waiting') && !found.some(isFault);
+function withoutControllers(object: KubernetesObject, found: readonly Cause[], { facts }: Walk): Cause[] {
+  const waits = found.some(({ level }) => level === 'waiting') && !found.some(isFault);
   if (!waits || own(dependencies, object.kind ?? '') !== ofControlled) return [];
   const leader = [...(facts.serverComponents()?.values() ?? [])].find((all) =>
     all?.some(({ name }) => name === 'leader'),
@@ -219,16 +219,16 @@ function withoutControllers(object: KubernetesObject, found: readonly Finding[],
   if (lease !== null && since(lease?.spec?.renewTime, facts) < leaseTimeoutMs) return [];
   const summary = 'the component controllers is disabled, and no other controller manager holds its Lease';
   const next = 'start your controller manager, or take controllers out of the setting disable';
-  return [{ id: 'ComponentFailed', severity: 'fault', summary, next }];
+  return [{ id: 'ComponentFailed', level: 'down', summary, next }];
 }
 
 /** Failures of active checks that a failing component explains. */
 const symptoms: readonly CauseId[] = ['NameNotResolved', 'ConnectionFailed'];
 
 /** Returns what an object's own checks have `found`, after the failing components that matter to it. */
-export function withComponents(object: KubernetesObject, found: readonly Finding[], walk: Walk): readonly Finding[] {
+export function withComponents(object: KubernetesObject, found: readonly Cause[], walk: Walk): readonly Cause[] {
   const failing = failingFor(object, found, walk);
-  const isExplained = (finding: Finding): boolean =>
-    isNote(finding) && symptoms.includes(finding.id) && failing.some(isFault);
+  const isExplained = (finding: Cause): boolean =>
+    isMild(finding) && symptoms.includes(finding.id) && failing.some(isFault);
   return [...failing, ...withoutControllers(object, found, walk), ...found.filter((finding) => !isExplained(finding))];
 }

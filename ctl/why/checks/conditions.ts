@@ -6,7 +6,7 @@ import { commandText } from '../../../daemon/health/problem.ts';
 import { mayBeStarting } from '../../../daemon/health/rules/api-services.ts';
 import { startingMs } from '../../../daemon/health/rules/progress.ts';
 import { stepForReason } from '../advice.ts';
-import type { Finding } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check } from '../walk.ts';
 import { since } from '../words.ts';
@@ -23,7 +23,7 @@ const badStatuses: readonly (readonly [RegExp, string])[] = [
 const harmlessReasons: readonly unknown[] = ['ScalingDisabled'];
 
 /** The failing ones of `conditions`, which belong to `object` or to the part of it that `where` names. */
-export function failing(object: KubernetesObject, conditions: readonly Condition[] | undefined, where = ''): Finding[] {
+export function failing(object: KubernetesObject, conditions: readonly Condition[] | undefined, where = ''): Cause[] {
   return entriesOf(conditions).flatMap(({ type, status, reason, message, observedGeneration }) => {
     const [, bad] = badStatuses.find(([pattern]) => pattern.test(type)) ?? [];
     const isPending = bad === 'False' && status === 'Unknown';
@@ -31,7 +31,7 @@ export function failing(object: KubernetesObject, conditions: readonly Condition
     const isOutdated = (observedGeneration ?? Infinity) < (object.metadata?.generation ?? 0);
     return {
       id: 'Condition',
-      severity: isPending || isOutdated ? 'waiting' : 'fault',
+      level: isPending || isOutdated ? 'waiting' : 'down',
       summary: `${where}${type} is ${status}${reason ? ` (${reason})` : ''}`,
       evidence: message ? [String(message)] : [],
       ...stepForReason(object, reason),
@@ -42,7 +42,7 @@ export function failing(object: KubernetesObject, conditions: readonly Condition
 export const checkApiService: Check<APIService> = (service, { facts }) =>
   checkConditions(service).map((finding) => ({
     ...finding,
-    ...(mayBeStarting(service, facts.now) && { severity: 'waiting' }),
+    ...(mayBeStarting(service, facts.now) && { level: 'waiting' }),
     next: 'repair its server, or delete the APIService if its add-on was removed',
     ...(service.spec?.service && {
       command: commandText([
@@ -59,7 +59,7 @@ const conditionsOf = (object: KubernetesObject): Condition[] | undefined =>
   (object as { status?: { conditions?: Condition[] } }).status?.conditions;
 
 /** The fallback for kinds without checks of their own. */
-export const checkConditions = (object: KubernetesObject): Finding[] => failing(object, conditionsOf(object));
+export const checkConditions = (object: KubernetesObject): Cause[] => failing(object, conditionsOf(object));
 
 /** The conditions that are False until an object's pods are ready. */
 const readiness = /^(Ready|Available|Healthy)$/;
@@ -68,9 +68,9 @@ const readiness = /^(Ready|Available|Healthy)$/;
  * For an object whose pods are on their way: it may be unready for as long as a pod may take to start. After that the
  * pods are no excuse, because an operator may create new ones for ever.
  */
-export const checkConditionsOfStarting = (object: KubernetesObject, facts: Facts): Finding[] =>
+export const checkConditionsOfStarting = (object: KubernetesObject, facts: Facts): Cause[] =>
   entriesOf(conditionsOf(object)).flatMap((condition) => {
     const ageMs = since(condition.lastTransitionTime ?? object.metadata?.creationTimestamp, facts);
     const isExpected = readiness.test(condition.type) && ageMs < startingMs;
-    return failing(object, [condition]).map((found) => (isExpected ? { ...found, severity: 'waiting' } : found));
+    return failing(object, [condition]).map((found) => (isExpected ? { ...found, level: 'waiting' } : found));
   });

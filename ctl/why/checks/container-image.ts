@@ -28,7 +28,7 @@ export const imagePull: Check<Subject> = (subject, walk) => {
   const error = said.replace(/^.*(ErrImagePull: |rpc error: code = \w+ desc = )/, '');
   const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
   const evidence = [error, secrets?.message ?? '', ...strayPullSecrets(pod, walk.facts)];
-  const found = { id: 'ImagePull', severity: 'fault', evidence } as const;
+  const found = { id: 'ImagePull', level: 'down', evidence } as const;
   const diagnosis = diagnosisOf(pod, 'StartFailed', spec.name);
   const summary = `${title} cannot get its image ${spec.image}`;
   const next = `${unexplained}: name an image that it can pull, or load it with balsactl image import`;

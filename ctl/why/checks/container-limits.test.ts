@@ -28,16 +28,16 @@ function said(status: object, limit: typeof full | typeof held, seconds: number,
     },
   };
   return walkFrom(pod, checkContainers, thoroughFacts({ services: [] }, { now, logTail: () => [line] }))
-    .map(({ id, severity, summary, next, evidence }) => [`${id} ${severity}`, summary, next, ...evidence].join(' | '))
+    .map(({ id, level, summary, next, evidence }) => [`${id} ${level}`, summary, next, ...evidence].join(' | '))
     .join();
 }
 
 t.test('a limit explains the failure of the run that has hit it', async (t) => {
-  t.match(said(ended(1), full, 10), /^CrashLoop fault .*exit code 1; volume work is full \| enlarge it.*giving up/);
-  t.match(said(ended(137, 'OOMKilled'), held, 10), /^OOMKilled fault .*volume work holds 46Mi \| put it on disk/);
-  t.match(said(ended(128, 'StartError'), held, 10), /^OOMKilled fault .*volume work holds 46Mi/);
-  t.match(said(ended(128, 'StartError'), full, 10), /^CannotStart fault .*volume work is full/);
-  t.match(said(running, full, 60), /^LimitReached note .*runs, but volume work is full/);
+  t.match(said(ended(1), full, 10), /^CrashLoop down .*exit code 1; volume work is full \| enlarge it.*giving up/);
+  t.match(said(ended(137, 'OOMKilled'), held, 10), /^OOMKilled down .*volume work holds 46Mi \| put it on disk/);
+  t.match(said(ended(128, 'StartError'), held, 10), /^OOMKilled down .*volume work holds 46Mi/);
+  t.match(said(ended(128, 'StartError'), full, 10), /^CannotStart down .*volume work is full/);
+  t.match(said(running, full, 60), /^LimitReached will-break .*runs, but volume work is full/);
 });
 
 t.test('a limit of another run is not blamed', async (t) => {

@@ -1,7 +1,7 @@
 // The limits that the kubelet has seen a container hit: memory, processes, space and open files.
 import { diagnosisOf, type ReportedDiagnosis } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 import { failedRun, restarts, type Subject } from './container-subject.ts';
 import { remedyStep } from './diagnosis.ts';
@@ -25,7 +25,7 @@ export const outOfMemory: Check<Subject> = (subject, walk) => {
   const { pod, spec, title } = subject;
   const run = failedRun(subject, walk);
   const hit = limitAtEnd(subject, run);
-  const found = { id: 'OOMKilled', severity: 'fault', evidence: restarts(subject) } as const;
+  const found = { id: 'OOMKilled', level: 'down', evidence: restarts(subject) } as const;
   const killed = `${title} was killed for lack of memory (OOMKilled)`;
   if (hit && isOfMemory(hit) && hit.reason !== 'MemoryLimitReached') {
     const failure = run?.reason === 'OOMKilled' ? killed : `${title} has no memory left to run in`;
@@ -48,19 +48,14 @@ export const outOfMemory: Check<Subject> = (subject, walk) => {
  * Adds to a failure the limit that the same run has hit. The kernel does not say that the limit is why the program gave up,
  * so the log stays in the evidence, and a failure that has another explanation keeps that one.
  */
-export function withLimit(
-  failure: Finding,
-  limit: ReportedDiagnosis | undefined,
-  { pod }: Subject,
-  walk: Walk,
-): Finding {
+export function withLimit(failure: Cause, limit: ReportedDiagnosis | undefined, { pod }: Subject, walk: Walk): Cause {
   if (limit === undefined) return failure;
   if (failure.isExplained) return { ...failure, evidence: [...(failure.evidence ?? []), `also, ${limit.finding}`] };
   const { next, command } = remedyStep(limit, pod, walk);
   return { ...failure, summary: `${failure.summary}; ${limit.finding}`, isExplained: true, next, command };
 }
 
-export const withLimitNow = (failure: Finding, subject: Subject, walk: Walk): Finding =>
+export const withLimitNow = (failure: Cause, subject: Subject, walk: Walk): Cause =>
   withLimit(failure, limitNow(subject), subject, walk);
 
 /** A container at a limit may stay ready, and fail at its work. */
@@ -69,7 +64,7 @@ export const atLimit: Check<Subject> = (subject, walk) => {
   if (limit === undefined) return undefined;
   const state = isOfMemory(limit) ? 'runs on after one of its processes was killed for lack of memory:' : 'runs, but';
   return {
-    ...warning,
+    level: 'will-break',
     id: 'LimitReached',
     summary: `${subject.title} ${state} ${limit.finding}`,
     isExplained: true,

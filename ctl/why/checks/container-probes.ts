@@ -10,7 +10,7 @@ import type { ContainerStateTerminated } from '../../../daemon/apimachinery/type
 import { isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
 import { isWarmingUp } from '../../../daemon/health/rules/progress.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type CauseId, type Finding, type Step, warning } from '../explanation.ts';
+import type { Cause, CauseId, Step } from '../explanation.ts';
 import { explainRunning } from '../output/index.ts';
 import type { Check, Walk } from '../walk.ts';
 import { age, since, some } from '../words.ts';
@@ -158,9 +158,9 @@ export const killedByProbe: Check<Subject> = (subject, walk) => {
   const allowance =
     probe &&
     `the probe allows ${humanDuration(allowanceMs(probe))} by its initialDelaySeconds, periodSeconds and failureThreshold`;
-  const killed: Finding = {
+  const killed: Cause = {
     id,
-    severity: 'fault',
+    level: 'down',
     summary: `${subject.title} is killed because its ${kind} probe fails${probeText(subject, field, diagnosis)}`,
     evidence: [
       ...lastOutput(subject, walk, field),
@@ -173,7 +173,7 @@ export const killedByProbe: Check<Subject> = (subject, walk) => {
   return isDecisive ? killed : withLimit(killed, limitAtEnd(subject, run), subject, walk);
 };
 
-function waitsTooLong(subject: Subject, walk: Walk, field: ProbeField): Finding | undefined {
+function waitsTooLong(subject: Subject, walk: Walk, field: ProbeField): Cause | undefined {
   const { pod, spec, title, status } = subject;
   const key = overlongWait(spec[field]);
   const seconds = (key && spec[field]?.[key]) || 0;
@@ -184,7 +184,7 @@ function waitsTooLong(subject: Subject, walk: Walk, field: ProbeField): Finding 
     return undefined;
   return {
     id: probes[field].id,
-    severity: 'fault',
+    level: 'down',
     summary: `${title} is not ready because its ${probes[field].kind} probe waits ${humanDuration(seconds * 1000)} (${fieldText(`${field}.${key}`, pod, spec)})`,
     evidence: lastOutput(subject, walk, field),
     ...changeTemplate(pod, walk, `lower ${field}.${key}, which is in seconds and not in milliseconds`),
@@ -199,7 +199,7 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const output = lastOutput(subject, walk, field);
   if (spec[field] === undefined && output.length === 0) return undefined;
   if (field === 'readinessProbe' && isAtWork(subject.pod))
-    return { id: 'ReadinessProbe', severity: 'note', summary: `${title} runs, but is not ready`, evidence: output };
+    return { id: 'ReadinessProbe', level: 'note', summary: `${title} runs, but is not ready`, evidence: output };
   const overlong = waitsTooLong(subject, walk, field);
   if (overlong !== undefined) return overlong;
   const { id, kind } = probes[field];
@@ -211,11 +211,11 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const waitMs = Math.max(startedAfterMs, Math.min(allowanceMs(spec[field] ?? {}), delayMs + stableMs));
   if (!isDecisive && !hasOtherPort && since(running.startedAt, walk.facts) < waitMs) {
     const summary = `${title} ${field === 'readinessProbe' ? 'has just started and ' : ''}has not passed its ${kind} probe yet${probe}`;
-    return { id, severity: 'waiting', summary, evidence: [...output, ...evidence] };
+    return { id, level: 'waiting', summary, evidence: [...output, ...evidence] };
   }
-  const unready: Finding = {
+  const unready: Cause = {
     id,
-    severity: 'fault',
+    level: 'down',
     summary: diagnosis
       ? `${title} gets no traffic because it fails its ${kind} probe${probe}`
       : `${title} fails its ${kind} probe${probe}, so it gets no traffic`,
@@ -227,7 +227,7 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const { pod } = subject;
   if (explained !== unready || evidence.length > 0 || !isWarmingUp(pod, topOwner(pod, walk.facts), walk.facts.now))
     return explained;
-  return { ...unready, severity: 'waiting', summary: `${title} has not passed its ${kind} probe yet${probe}` };
+  return { ...unready, level: 'waiting', summary: `${title} has not passed its ${kind} probe yet${probe}` };
 };
 
 /** A probe that cannot be carried out neither fails nor succeeds, so a liveness probe then guards nothing. */
@@ -235,7 +235,7 @@ export const idleProbe: Check<Subject> = (subject, walk) => {
   const diagnosis = subject.status.state?.running && failureOf(subject, 'livenessProbe');
   if (!diagnosis || !lastingReasons.includes(diagnosis.reason)) return undefined;
   return {
-    ...warning,
+    level: 'will-break',
     id: 'LivenessProbe',
     summary: `${subject.title} has a liveness probe that cannot work${probeText(subject, 'livenessProbe', diagnosis)}`,
     ...stepFor(subject, walk, 'livenessProbe', diagnosis),

@@ -20,7 +20,7 @@ export const cannotStart: Check<Subject> = (subject, walk) => {
   if (limit !== undefined) {
     const refused = {
       id: 'CannotStart',
-      severity: 'fault',
+      level: 'down',
       summary: `${title} cannot start`,
       evidence: [refusal?.message ?? ''],
     } as const;
@@ -29,13 +29,13 @@ export const cannotStart: Check<Subject> = (subject, walk) => {
   if (diagnosis === undefined) {
     const summary = `${title} cannot start, for a reason that is not known`;
     const next = `${unexplained}: compare it with the container's command, mounts, securityContext and limits`;
-    const found = { id: 'CannotStart', severity: 'fault', summary, evidence: [refusal?.message ?? ''] } as const;
+    const found = { id: 'CannotStart', level: 'down', summary, evidence: [refusal?.message ?? ''] } as const;
     return refusal && { ...found, ...changeTemplate(pod, walk, next) };
   }
   const log = refusal ? undefined : walk.facts.logTail(pod, spec.name, !terminated, { tailLines: shownLines });
   return {
     id: causeOf(diagnosis) ?? 'CannotStart',
-    severity: 'fault',
+    level: 'down',
     summary: `${title} cannot start ${diagnosisText(diagnosis, pod, spec)}`,
     evidence: refusal
       ? [refusal.message ?? '']

@@ -1,6 +1,6 @@
 import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { Finding } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { allOf, findingsOf, firstOf, type Walk } from '../walk.ts';
 import { crashed, logsErrors, restartedLately } from './container-crash.ts';
@@ -19,7 +19,7 @@ const checkContainer = firstOf(
   allOf(atLimit, firstOf(idleProbe, logsErrors, restartedLately)),
 );
 
-export function checkContainers(pod: Pod, walk: Walk): Finding[] {
+export function checkContainers(pod: Pod, walk: Walk): Cause[] {
   const lists = [
     { noun: 'init container', specs: pod.spec.initContainers, statuses: pod.status?.initContainerStatuses },
     { noun: 'container', specs: pod.spec.containers, statuses: pod.status?.containerStatuses },

@@ -2,7 +2,7 @@
 import { isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import type { Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import { asNeeded, type Finding, isFault, isRemark, isTrouble, warning } from '../explanation.ts';
+import { asNeeded, asWarning, type Cause, isFault, isRemark, isTrouble } from '../explanation.ts';
 import { credentialDoubts } from '../implausible/credentials.ts';
 import type { Doubt, Inspected } from '../implausible/doubt.ts';
 import { isOwnService, resolveHost } from '../implausible/hosts.ts';
@@ -18,7 +18,7 @@ const maxNeededInFile = 5;
 const asClient = (pod: Pod): Pod => ({ ...pod, status: { ...pod.status, phase: 'Running' } });
 
 /** Returns the policies that keep the pod from the Service, or else the causes of the Service at the port in use. */
-function followService(port: number | undefined, service: Service, { pod, walk }: Inspected): readonly Finding[] {
+function followService(port: number | undefined, service: Service, { pod, walk }: Inspected): readonly Cause[] {
   const { ports: all = [], clusterIP, type } = service.spec;
   const ports = all.some((one) => one.port === port) ? all.filter((one) => one.port === port) : all;
   // How the Service is exposed to the outside is nothing to this client.
@@ -35,15 +35,15 @@ function followService(port: number | undefined, service: Service, { pod, walk }
 }
 
 /** Charts name the Services of parts that are switched off, so a client that shows no harm only gets a warning. */
-function causesThrough(use: HostUse, service: Service, isNeeded: boolean, inspected: Inspected): Finding[] {
+function causesThrough(use: HostUse, service: Service, isNeeded: boolean, inspected: Inspected): Cause[] {
   const { pod, suspicion, complaints } = inspected;
   const isHarmed = !isPodReady(pod) || suspicion !== undefined || complaints.some((line) => quotes(line, use.host));
   return followService(use.port, service, inspected)
-    .map((one) => (one.id === 'ScaledToZero' ? { ...one, ...warning } : one))
-    .filter((one) => isTrouble(one) || isRemark(one) || (one.severity === 'waiting' && !isPodReady(pod)))
+    .map((one) => (one.id === 'ScaledToZero' ? asWarning(one) : one))
+    .filter((one) => isTrouble(one) || isRemark(one) || (one.level === 'waiting' && !isPodReady(pod)))
     .map((one) => {
       if (isNeeded && isHarmed) return asNeeded(one);
-      return isFault(one) ? { ...one, ...warning } : one;
+      return isFault(one) ? asWarning(one) : one;
     });
 }
 
@@ -64,9 +64,9 @@ const isInList = ({ setting: { type, source, key } }: HostUse, all: readonly Hos
 const softened = (doubt: Doubt): Doubt =>
   doubt.weight === 'proven' || doubt.weight === 'odd' ? { ...doubt, weight: 'likely' } : doubt;
 
-export function checkDependencies(inspected: Inspected): { doubts: Doubt[]; causes: Finding[] } {
+export function checkDependencies(inspected: Inspected): { doubts: Doubt[]; causes: Cause[] } {
   const { pod, settings, suspicion } = inspected;
-  const result = { doubts: [] as Doubt[], causes: [] as Finding[] };
+  const result = { doubts: [] as Doubt[], causes: [] as Cause[] };
   const aliases = pod.spec.hostAliases?.flatMap(({ hostnames = [] }) => hostnames) ?? [];
   const uses = hostsIn(settings, pod.metadata.namespace ?? '').filter(({ host }) => !aliases.includes(host));
   for (const use of uses) {

@@ -2,7 +2,7 @@
 import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { keepsBeingEvicted } from '../../../daemon/health/rules/evictions.ts';
-import { type Cause, warning } from '../explanation.ts';
+import type { TracedCause } from '../explanation.ts';
 import type { Walk } from '../walk.ts';
 import { followPods } from './pod.ts';
 import { openWarnings } from './warning-events.ts';
@@ -23,12 +23,12 @@ export function followEndedPods(
   owned: readonly Pod[],
   { wanted, ready }: { wanted: number; ready: number },
   walk: Walk,
-): Cause[] {
+): TracedCause[] {
   const { facts } = walk;
   const ended = owned.filter((pod) => isPodTerminal(pod) && pod.status?.reason && !pod.metadata.deletionTimestamp);
   const goesOn = keepsBeingEvicted(owned, wanted, facts.now) || (ready < wanted && areRejectedAgain(ended, owned));
   const telling = ended.filter((pod) => goesOn || ready < wanted || openWarnings(pod, facts).length > 0);
   const isOver = ready >= wanted && ended.length === 1;
-  const weight = isOver ? ({ severity: 'note' } as const) : warning;
-  return followPods(telling, walk).map((cause) => (goesOn ? cause : { ...cause, ...weight }));
+  const level = isOver ? 'note' : 'will-break';
+  return followPods(telling, walk).map((cause) => (goesOn ? cause : { ...cause, level }));
 }

@@ -2,15 +2,13 @@ import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
+import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
-import { type Finding, isFault } from '../explanation.ts';
+import { type Cause, isFault } from '../explanation.ts';
 import { patchCommand } from '../remedies.ts';
 import { type Check, type Found, findingsOf, type Walk } from '../walk.ts';
 import { age, commandFor, shortName, since, some } from '../words.ts';
-
-/** How long a controller may take to remove its finalizer before that is a fault. */
-const cleanUpMs = 5_000;
 
 /** Finalizers that wait for something that can be named. Removing one of these would skip a safeguard. */
 const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
@@ -23,7 +21,7 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
     const names = users?.length ? some(users.map(shortName)) : 'a pod';
     return {
       id: 'Finalizer',
-      severity: leaving === false ? 'fault' : 'waiting',
+      level: leaving === false ? 'down' : 'waiting',
       summary: `the finalizer kubernetes.io/pvc-protection blocks its deletion while ${names} uses it`,
       next: `${haveEnded ? 'a pod that has ended still counts, so delete it' : 'stop what uses the claim'}; the deletion then goes on, and may delete the volume's data`,
     };
@@ -33,7 +31,7 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
     const claim = { metadata: { namespace: spec?.claimRef?.namespace } };
     return {
       id: 'Finalizer',
-      severity: status?.phase === 'Bound' ? 'fault' : 'waiting',
+      level: status?.phase === 'Bound' ? 'down' : 'waiting',
       summary: `the finalizer kubernetes.io/pv-protection blocks its deletion while claim ${spec?.claimRef?.name} is bound to it`,
       next: 'delete the claim first, if its data is no longer needed',
       command: commandFor(claim, 'balsactl describe', `pvc/${spec?.claimRef?.name}`),
@@ -41,7 +39,7 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
   },
   orphan: (owner, { facts }) => ({
     id: 'Finalizer',
-    severity: since(owner.metadata?.deletionTimestamp, facts) < cleanUpMs ? 'waiting' : 'fault',
+    level: levelAfter(since(owner.metadata?.deletionTimestamp, facts), graceMs.finalizing),
     summary: 'the finalizer orphan blocks its deletion until the objects that it owns are released',
     next: 'keep the finalizer: without it they are deleted too, with any claims. Check that the garbage collector runs',
     command: 'balsactl status',
@@ -53,18 +51,18 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
       .flatMap(follow)
       .filter(isFault);
     const summary = 'the finalizer foregroundDeletion blocks its deletion until the objects that it owns are gone';
-    return held.length > 0 ? held : { id: 'Finalizer', severity: 'waiting', summary };
+    return held.length > 0 ? held : { id: 'Finalizer', level: 'waiting', summary };
   },
 };
 
-function foreignFinalizer(object: KubernetesObject, finalizer: string, index: number, { facts }: Walk): Finding {
+function foreignFinalizer(object: KubernetesObject, finalizer: string, index: number, { facts }: Walk): Cause {
   const { deletionTimestamp, managedFields = [] } = object.metadata ?? {};
   const entry = JSON.stringify(`v:${JSON.stringify(finalizer)}`);
   const manager = managedFields.find(({ fieldsV1 }) => JSON.stringify(fieldsV1 ?? {}).includes(entry))?.manager;
   const path = `/metadata/finalizers/${index}`;
   return {
     id: 'Finalizer',
-    severity: since(deletionTimestamp, facts) < cleanUpMs ? 'waiting' : 'fault',
+    level: levelAfter(since(deletionTimestamp, facts), graceMs.finalizing),
     summary: `the finalizer ${finalizer} blocks its deletion`,
     evidence: [`deleted ${age(deletionTimestamp, facts)} ago${manager ? `; the finalizer was set by ${manager}` : ''}`],
     next: "check the finalizer's controller. Only if that is gone for good, remove the finalizer, which skips its clean-up",

@@ -14,7 +14,7 @@ import {
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import { socketName } from '../../../daemon/haproxy/encoding.ts';
 import type { ServingNode } from '../../../daemon/haproxy/serving-nodes.ts';
-import { type Finding, isFault } from '../explanation.ts';
+import { type Cause, isFault, isMild } from '../explanation.ts';
 import { customResource, type Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { allOf, type Check, findingsOf, ifSound, type Walk } from '../walk.ts';
@@ -46,7 +46,7 @@ function checkParent(
   reference: Reference,
   isSeen: boolean,
   { facts, follow }: Walk,
-): Finding[] {
+): Cause[] {
   const { kind = 'Gateway', namespace = child.metadata.namespace, name = '' } = reference;
   const resource: Resource | undefined = [gateways, listenerSets].find((one) => one.kind === kind);
   if (resource === undefined) return [];
@@ -54,9 +54,9 @@ function checkParent(
   if (parent === null) {
     const summary = `its ${kind} ${namespace}/${name} does not exist${didYouMean(name, namesOf(facts, resource, namespace))}`;
     const next = `correct ${child.kind === 'ListenerSet' ? 'parentRef' : 'parentRefs'}, or create the ${kind}`;
-    return [{ id: 'MissingGateway', severity: 'fault', summary, next, command: editCommand(child) }];
+    return [{ id: 'MissingGateway', level: 'down', summary, next, command: editCommand(child) }];
   }
-  const unseen = { id: 'Condition', severity: 'waiting', summary: `${kind} ${name} has not accepted it yet` } as const;
+  const unseen = { id: 'Condition', level: 'waiting', summary: `${kind} ${name} has not accepted it yet` } as const;
   return [...(parent ? follow(parent) : []), ...(isSeen ? [] : [unseen])];
 }
 
@@ -73,7 +73,7 @@ const checkRouteState: Check<GatewayRoute> = (route, walk) => {
     const others = entriesOf(conditions).filter(({ reason }) => !namesBackend || reason !== 'BackendNotFound');
     return failing(route, others, `at ${parentRef?.kind ?? 'Gateway'} ${parentRef?.name}, `);
   });
-  return [...reported.map((one): Finding => ({ ...one, id: 'RouteRejected' })), ...found];
+  return [...reported.map((one): Cause => ({ ...one, id: 'RouteRejected' })), ...found];
 };
 
 /** The first match of each rule that a plain GET meets. */
@@ -132,7 +132,7 @@ export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
   if (facts.get(gatewayClasses, undefined, name) === null)
     return {
       id: 'MissingGateway',
-      severity: 'fault',
+      level: 'down',
       summary: `nothing serves it: GatewayClass ${name} does not exist${didYouMean(name, namesOf(facts, gatewayClasses))}`,
       next: 'name a class that exists',
       command: editCommand(gateway),
@@ -141,7 +141,7 @@ export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
   const issuance = (references.length > 0 ? references : [{}]).flatMap(
     (to) => checkIssuance(gateway, to.name ?? '', facts, to.namespace) ?? [],
   );
-  const awaitsSecret = issuance.some(({ severity }) => severity !== 'note');
+  const awaitsSecret = !issuance.every(isMild);
   // Without an address, every listener is pending.
   const ofAddress = failing(
     gateway,
@@ -150,7 +150,7 @@ export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
   return ofAddress.length > 0 ? ofAddress : [...issuance, ...checkListeners(gateway, awaitsSecret)];
 };
 
-function checkListeners(owner: Gateway | ListenerSet, awaitsSecret = false): Finding[] {
+function checkListeners(owner: Gateway | ListenerSet, awaitsSecret = false): Cause[] {
   const ofListeners = entriesOf(owner.status?.listeners)
     .filter(
       ({ conditions }) =>
@@ -171,7 +171,7 @@ export const checkListenerSet: Check<ListenerSet> = (set, walk) => [
 export const checkBackendTlsPolicy: Check<BackendTlsPolicy> = (policy) => {
   const ancestors = entriesOf(policy.status?.ancestors);
   if (ancestors.length === 0)
-    return { id: 'Condition', severity: 'waiting', summary: 'no Gateway has a route to its targets yet' };
+    return { id: 'Condition', level: 'waiting', summary: 'no Gateway has a route to its targets yet' };
   return ancestors.flatMap(({ ancestorRef, conditions }) =>
     failing(policy, conditions, `at Gateway ${ancestorRef?.name}, `).slice(0, 1),
   );

@@ -38,15 +38,15 @@ t.test('a full claim is a fault of the claim and of its pod, and the remedy grow
   const pod = podWith('data.balsa.io/LowOnSpace', 'Full');
   const held = { pods: [pod], persistentvolumeclaims: [claim] };
   for (const object of [claim, pod])
-    t.match(troublesOf(object, held), [{ id: 'VolumeSpace', severity: 'fault', command: { line: /480Mi/ } }]);
+    t.match(troublesOf(object, held), [{ id: 'VolumeSpace', level: 'down', command: { line: /480Mi/ } }]);
   const filling = { pods: [podWith('data.balsa.io/LowOnSpace', 'AlmostFull')] };
-  t.match(troublesOf(claim, filling), [{ id: 'VolumeSpace', severity: 'note', warns: true }]);
+  t.match(troublesOf(claim, filling), [{ id: 'VolumeSpace', level: 'will-break' }]);
 });
 
 t.test('a container that keeps crashing is a fault between its crashes too', async (t) => {
   const lastState = { terminated: { exitCode: 137, reason: 'OOMKilled', startedAt: ago(9), finishedAt: ago(8) } };
   const pod = podWith('web.balsa.io/KeepsCrashing', 'OOMKilled', { restartCount: 3, lastState });
-  t.match(troublesOf(pod, { pods: [pod] }), [{ id: 'OOMKilled', severity: 'fault' }]);
+  t.match(troublesOf(pod, { pods: [pod] }), [{ id: 'OOMKilled', level: 'down' }]);
 });
 
 t.test("a Gateway's certificate near its end is a warning", async (t) => {
@@ -56,6 +56,6 @@ t.test("a Gateway's certificate near its end is a warning", async (t) => {
   const gateway = objectOf('Gateway', 'main', { spec: { listeners } }, 'gateway.networking.k8s.io/v1');
   t.match(
     troublesOf(gateway, { secrets: [secret] }).filter(({ id }) => id === 'Certificate'),
-    [{ warns: true, summary: /^the certificate in the Secret tls expires on/ }],
+    [{ level: 'will-break', summary: /^the certificate in the Secret tls expires on/ }],
   );
 });

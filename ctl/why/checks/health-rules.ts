@@ -11,30 +11,18 @@ import {
   services,
   storageclasses,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import type { Standing } from '../../../daemon/health/finding.ts';
 import type { Problem } from '../../../daemon/health/problem.ts';
 import type { ObjectFacts } from '../../../daemon/health/rule.ts';
 import { certificateRules } from '../../../daemon/health/rules/certificates.ts';
-import { isOutage } from '../../../daemon/health/rules/outage.ts';
-import { isServing } from '../../../daemon/health/rules/pod-trouble.ts';
+import { standingBy } from '../../../daemon/health/rules/outage.ts';
 import { spaceProblemsOf } from '../../../daemon/health/rules/volume-space.ts';
-import { countsOf } from '../../../daemon/health/rules/workloads.ts';
-import {
-  type Cause,
-  type Explanation,
-  type Finding,
-  isFault,
-  keyOfName,
-  nameOf,
-  type Step,
-  warning,
-} from '../explanation.ts';
+import { type Cause, isFault, type Step, type TracedCause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { patchCommand } from '../remedies.ts';
 import type { Check } from '../walk.ts';
 import { commandFor } from '../words.ts';
 import { selectedPods } from './selector.ts';
-
-const severityOf = ({ level }: Problem) => (level === 'down' ? ({ severity: 'fault' } as const) : warning);
 
 function growStep(claim: PersistentVolumeClaim, facts: Facts): Step {
   const storageClass = facts.get(storageclasses, undefined, claim.spec.storageClassName ?? '', { quiet: true });
@@ -54,10 +42,10 @@ function growStep(claim: PersistentVolumeClaim, facts: Facts): Step {
   };
 }
 
-function spaceFinding(problem: Problem, claim: PersistentVolumeClaim | null | undefined, facts: Facts): Finding {
+function spaceFinding(problem: Problem, claim: PersistentVolumeClaim | null | undefined, facts: Facts): Cause {
   return {
     id: 'VolumeSpace',
-    ...severityOf(problem),
+    level: problem.level,
     summary: problem.summary.replace(/^The/, 'the'),
     evidence: [problem.cause],
     ...(claim ? growStep(claim, facts) : { next: problem.next.advice }),
@@ -95,7 +83,7 @@ const objectFactsOf = (facts: Facts): ObjectFacts => ({
 });
 
 /** `found`: the object's other findings. One that says more about a certificate stands alone. */
-export function checkCertificateDates(object: KubernetesObject, found: readonly Finding[], facts: Facts): Finding[] {
+export function checkCertificateDates(object: KubernetesObject, found: readonly Cause[], facts: Facts): Cause[] {
   const rule = certificateRules.find(
     ({ judges }) => judges.kind === object.kind && apiVersionOf(judges) === object.apiVersion,
   );
@@ -105,7 +93,7 @@ export function checkCertificateDates(object: KubernetesObject, found: readonly 
     .prepare(objectFactsOf(facts))(object)
     .map((problem) => ({
       id: 'Certificate',
-      ...severityOf(problem),
+      level: problem.level,
       summary: problem.cause,
       next: problem.next.advice,
       ...(problem.id.startsWith('certificate/') && {
@@ -114,37 +102,13 @@ export function checkCertificateDates(object: KubernetesObject, found: readonly 
     }));
 }
 
-/** Whether one of the pods serves, and none of the faults is about it. */
-function serves(own: readonly Pod[] | undefined, faults: readonly Cause[], facts: Facts): boolean {
-  const harmed = new Set(faults.flatMap(({ objects, path }) => [...objects, ...path]).map(keyOfName));
-  return own?.some((pod) => isServing(pod, facts.now) && !harmed.has(keyOfName(nameOf(pod)))) ?? false;
-}
-
-function workloadServes(workload: Deployment, faults: readonly Cause[], facts: Facts): boolean {
-  if (countsOf(workload).wanted === 1 && faults.some(({ id }) => id === 'Evicted')) return false;
-  const labels = labelSelectorMatcher(workload.spec.selector);
-  return serves(facts.list(pods, { namespace: workload.metadata.namespace, labels, quiet: true }), faults, facts);
-}
-
-/** Whether the fault is that of a pod behind a Service, whose other pods take the requests. */
-function isBypassed({ path }: Cause, faults: readonly Cause[], facts: Facts): boolean {
-  const index = path.findIndex(({ kind }) => kind === 'Service');
-  if (index < 0 || path[index + 1]?.kind !== 'Pod') return false;
-  const service = facts.get(services, path[index]!.namespace, path[index]!.name, { quiet: true });
-  return serves(service ? selectedPods(service, facts) : undefined, faults, facts);
-}
-
-function isDown(object: KubernetesObject, faults: readonly Cause[], facts: Facts): boolean {
-  const { apiVersion, kind = '' } = object;
-  if (['HorizontalPodAutoscaler', 'APIService'].includes(kind)) return faults.some(({ path }) => path.length > 1);
-  if (['Service', 'Ingress', 'HTTPRoute', 'GRPCRoute'].includes(kind))
-    return !faults.every((fault) => isBypassed(fault, faults, facts));
-  const isReplicated = apiVersion === 'apps/v1' && ['Deployment', 'StatefulSet'].includes(kind);
-  return isOutage(object, isReplicated && workloadServes(object as Deployment, faults, facts));
-}
-
-/** Returns `will-break` for an object whose faults leave it, or the applications that it helps, running. */
-export function levelOf(object: KubernetesObject, causes: readonly Cause[], facts: Facts): Explanation['level'] {
-  const faults = causes.filter(isFault);
-  return faults.length === 0 || isDown(object, faults, facts) ? undefined : 'will-break';
-}
+/** Has health judge an object by its causes, and reads the pods that it asks for. */
+export const standingOf = (object: KubernetesObject, causes: readonly TracedCause[], facts: Facts): Standing =>
+  standingBy(object, causes, facts.now, ({ kind, namespace, name }) => {
+    if (kind !== 'Service') {
+      const labels = labelSelectorMatcher((object as Deployment).spec.selector);
+      return facts.list(pods, { namespace, labels, quiet: true });
+    }
+    const service = facts.get(services, namespace, name, { quiet: true });
+    return service ? selectedPods(service, facts) : undefined;
+  });

@@ -1,5 +1,5 @@
 import { resolveName } from '../active/resolve.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { some } from '../words.ts';
 
@@ -11,19 +11,20 @@ export const addressesOfName = (name: string, facts: Facts): readonly string[] |
   });
 
 /** Whether a host leads to one of the addresses at which it is served. */
-export function checkHostName(
-  host: string | undefined,
-  addresses: readonly string[],
-  facts: Facts,
-): Finding | undefined {
+export function checkHostName(host: string | undefined, addresses: readonly string[], facts: Facts): Cause | undefined {
   const found = host === undefined || host.startsWith('*') ? undefined : addressesOfName(host, facts);
   if (found === undefined || found.some((address) => addresses.includes(address) || address === '127.0.0.1'))
     return undefined;
   const next = `point a DNS record for ${host}, or a line of /etc/hosts, at ${addresses[0]}`;
   if (found.length === 0)
-    return { ...warning, id: 'NameNotResolved', summary: `its host ${host} does not resolve on this machine`, next };
+    return {
+      level: 'will-break',
+      id: 'NameNotResolved',
+      summary: `its host ${host} does not resolve on this machine`,
+      next,
+    };
   return {
-    ...warning,
+    level: 'will-break',
     id: 'NameNotResolved',
     summary: `its host ${host} resolves to ${some(found)}, but it is served at ${some(addresses)}`,
     next: `unless a load balancer or a router there forwards to the cluster, ${next}`,

@@ -16,7 +16,7 @@ import { ingressRouting } from '../../../daemon/ingress/routing.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { stepForReason } from '../advice.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check, Walk } from '../walk.ts';
 import { lastEdited } from '../words.ts';
@@ -127,11 +127,11 @@ export const checkProblems: Check<Ingress> = (ingress, walk) => {
     return computed.test(reason) ? present === undefined : own(warnings, reason)?.(ingress, walk, event);
   });
   return [...(present ?? []), ...reported].map(
-    ({ reason = '', message = '' }): Finding => ({
+    ({ reason = '', message = '' }): Cause => ({
       id: 'RouteRejected',
       ...(Object.hasOwn(warnings, reason)
-        ? { severity: 'fault', summary: `the proxy does not serve all of it (${reason})` }
-        : { ...warning, summary: `the proxy may not route it as you intend (${reason})` }),
+        ? { level: 'down', summary: `the proxy does not serve all of it (${reason})` }
+        : { level: 'will-break', summary: `the proxy may not route it as you intend (${reason})` }),
       evidence: [message],
       ...stepForReason(ingress, reason),
     }),

@@ -12,7 +12,7 @@ import { ingressclasses, secrets } from '../../../daemon/apimachinery/types/reso
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
 import { traefikRouter } from '../../../daemon/ingress/traefik-router.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { patchCommand } from '../remedies.ts';
 import { allOf, type Check, ifSound } from '../walk.ts';
@@ -34,7 +34,7 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
     classes.length === 1 ? classes[0] : !didYouMean(name ?? '', classes) && classes.find((one) => one === className);
   return {
     id: 'IngressClass',
-    severity: 'fault',
+    level: 'down',
     summary: `nothing serves it: ${name ? `IngressClass ${name} does not exist${didYouMean(name, classes)}` : 'it has no IngressClass'}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
     next: `set ingressClassName to a class that exists${name === traefikClassName ? ', or run balsactl config set ingress-traefik-class=true' : ''}`,
@@ -77,30 +77,28 @@ function secretFlaw(secret: Secret | null, hosts: readonly string[], now: number
 }
 
 const certificates: Check<Ingress> = (ingress, { facts }) =>
-  (ingress.spec.tls?.length ? ingress.spec.tls : [{}]).flatMap(
-    ({ secretName = '', hosts = [] }): Finding | Finding[] => {
-      const issuance = checkIssuance(ingress, secretName, facts);
-      if (issuance !== undefined) return [issuance];
-      const secret = secretName ? facts.get(secrets, ingress.metadata.namespace, secretName) : undefined;
-      if (secret === undefined) return [];
-      const flaw = secretFlaw(secret, hosts, facts.now);
-      if (flaw === undefined) return [];
-      const create = commandFor(ingress, 'kubectl create secret tls', secretName, '--cert=tls.crt', '--key=tls.key');
-      const step = certManagerStep(ingress, secretName, facts) ?? {
-        next: `${secret ? 'replace' : 'create'} it with a valid certificate and its key, as in ${create}${secret ? ' --dry-run=client -o yaml | kubectl apply -f -' : ''}`,
-      };
-      return {
-        id: 'TLSSecret',
-        severity: 'fault',
-        summary: `its TLS Secret ${secretName} ${flaw}`,
-        evidence: [
-          ...(hosts.length > 0 ? [`needed for ${some(hosts)}`] : []),
-          ...(secret ? [] : inOtherNamespaces(facts, secrets, secretName)),
-        ],
-        ...step,
-      };
-    },
-  );
+  (ingress.spec.tls?.length ? ingress.spec.tls : [{}]).flatMap(({ secretName = '', hosts = [] }): Cause | Cause[] => {
+    const issuance = checkIssuance(ingress, secretName, facts);
+    if (issuance !== undefined) return [issuance];
+    const secret = secretName ? facts.get(secrets, ingress.metadata.namespace, secretName) : undefined;
+    if (secret === undefined) return [];
+    const flaw = secretFlaw(secret, hosts, facts.now);
+    if (flaw === undefined) return [];
+    const create = commandFor(ingress, 'kubectl create secret tls', secretName, '--cert=tls.crt', '--key=tls.key');
+    const step = certManagerStep(ingress, secretName, facts) ?? {
+      next: `${secret ? 'replace' : 'create'} it with a valid certificate and its key, as in ${create}${secret ? ' --dry-run=client -o yaml | kubectl apply -f -' : ''}`,
+    };
+    return {
+      id: 'TLSSecret',
+      level: 'down',
+      summary: `its TLS Secret ${secretName} ${flaw}`,
+      evidence: [
+        ...(hosts.length > 0 ? [`needed for ${some(hosts)}`] : []),
+        ...(secret ? [] : inOtherNamespaces(facts, secrets, secretName)),
+      ],
+      ...step,
+    };
+  });
 
 /** A rule's host gets a certificate from an entry of spec.tls that lists the host, or whose Secret covers it. */
 const tlsHosts: Check<Ingress> = (ingress, { facts }) => {
@@ -113,13 +111,13 @@ const tlsHosts: Check<Ingress> = (ingress, { facts }) => {
   const ruled = ingress.spec.rules?.flatMap(({ host }) => host ?? []) ?? [];
   return (ingress.spec.tls ?? [])
     .flatMap(({ hosts = [] }) => hosts)
-    .flatMap((host): Finding | Finding[] => {
+    .flatMap((host): Cause | Cause[] => {
       const near = host.startsWith('*') ? undefined : typoOf(host, ruled);
       if (near === undefined || hasCertificate(near)) return [];
       const summary = `spec.tls has ${host} in its hosts, but spec.rules has the host ${near}`;
       return {
         id: 'Implausible',
-        severity: 'fault',
+        level: 'down',
         summary,
         next: 'correct one of them',
         command: editCommand(ingress),
@@ -132,7 +130,7 @@ const withoutAddress: Check<Ingress> = (ingress) =>
   addressesOf(ingress).length === 0
     ? {
         id: 'IngressClass',
-        ...warning,
+        level: 'will-break',
         summary: `the controller of class ${classNameOf(ingress) ?? '(none)'} has published no address for it`,
         next: 'if it does not answer, check that this controller runs',
       }

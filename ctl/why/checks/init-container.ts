@@ -1,7 +1,7 @@
 import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { startingMs } from '../../../daemon/health/rules/progress.ts';
-import type { Finding } from '../explanation.ts';
+import { levelAfter, startingMs } from '../../../daemon/health/rules/progress.ts';
+import type { Cause } from '../explanation.ts';
 import { explainRunning } from '../output/index.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { hostsIn } from '../settings/hosts.ts';
@@ -32,9 +32,9 @@ export const checkRunningInit: Check<Pod> = (pod, walk) => {
   const loops = /\b(until|while)\b/.test(settings.map(({ text }) => text).join());
   const isWaiting =
     log !== undefined && names !== '' && (log.length > 2 ? new Set(log).size <= 2 || log.every(isComplaint) : loops);
-  const finding: Finding = {
+  const finding: Cause = {
     id: 'Starting',
-    severity: since(startedAt, facts) > (isWaiting ? waitingMs : startingMs) ? 'fault' : 'waiting',
+    level: levelAfter(since(startedAt, facts), isWaiting ? waitingMs : startingMs),
     summary: `init container ${spec.name} has not finished${names && `: it waits for ${names}`}`,
     evidence: [`running for ${age(startedAt, facts)}`, ...[...new Set(log)].map((line) => `  ${line}`)],
     next: `${names ? `make ${names} answer this pod; its own containers start only afterwards` : 'it must exit before the other containers start; if it is meant to keep running, give it restartPolicy: Always'}. Its log shows how far it is`,

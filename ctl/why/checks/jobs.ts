@@ -8,7 +8,7 @@ import { isAboutToRetry } from '../../../daemon/health/rules/progress.ts';
 import { failureOf, isComplete, isParked } from '../../../daemon/health/rules/workloads.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type Cause, isFault, isRemark, isTrouble, warning } from '../explanation.ts';
+import { asWarning, isFault, isRemark, isTrouble, type TracedCause } from '../explanation.ts';
 import { createCommand, patchCommand } from '../remedies.ts';
 import { hideSecretValues } from '../secret-values.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
@@ -23,7 +23,7 @@ const newest = <T extends KubernetesObject>(objects: readonly T[]): T | undefine
     .toSorted((a, b) => (a.metadata?.creationTimestamp ?? '').localeCompare(b.metadata?.creationTimestamp ?? ''))
     .at(-1);
 
-function lastFailedAttempt(job: Job, walk: Walk): readonly Cause[] {
+function lastFailedAttempt(job: Job, walk: Walk): readonly TracedCause[] {
   const pod = newest(ownedPods(job, walk)?.filter(({ status }) => status?.phase === 'Failed') ?? []);
   return pod ? walk.follow(pod).filter((cause) => isTrouble(cause) || isRemark(cause)) : [];
 }
@@ -32,7 +32,7 @@ const suspended: Check<Job | CronJob> = (object) =>
   object.spec?.suspend
     ? {
         id: 'Suspended',
-        severity: 'note',
+        level: 'note',
         summary: `it is suspended, and starts no ${object.kind === 'Job' ? 'pods' : 'Jobs'}`,
         next: 'if that is not intended, resume it',
         command: patchCommand(object, { spec: { suspend: false } }),
@@ -55,7 +55,7 @@ const failed: Check<Job> = (job, walk) => {
     ...attempt,
     {
       id: 'JobFailed',
-      severity: 'fault',
+      level: 'down',
       summary: known?.(job) ?? `it failed: ${failure.reason}`,
       evidence: known ? log : [failure.message ?? '', ...log],
       next: 'a failed Job does not run again: once the cause is fixed, delete it and create it again',
@@ -67,14 +67,9 @@ const running: Check<Job> = (job, walk) => {
   const active = ownedPods(job, walk)?.filter(isPodActive);
   if (active === undefined) return undefined;
   if (active.length > 0)
-    return [
-      ...followPods(active, walk),
-      ...lastFailedAttempt(job, walk)
-        .filter(isTrouble)
-        .map((cause) => ({ ...cause, ...warning })),
-    ];
+    return [...followPods(active, walk), ...lastFailedAttempt(job, walk).filter(isTrouble).map(asWarning)];
   if (isAboutToRetry(ownedPods(job, walk) ?? [], walk.facts.now))
-    return lastFailedAttempt(job, walk).map((cause) => (isFault(cause) ? { ...cause, severity: 'waiting' } : cause));
+    return lastFailedAttempt(job, walk).map((cause) => (isFault(cause) ? { ...cause, level: 'waiting' } : cause));
   return firstOf<Job>(checkLastCreate, lastFailedAttempt)(job, walk);
 };
 

@@ -2,13 +2,13 @@ import { persistentvolumes } from '../../../daemon/apimachinery/types/resources.
 import { localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { readUsages } from '../../cluster/volume-usage.ts';
 import { formatBytes } from '../../output/columns.ts';
-import type { Finding } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 
 const maxVolumesShown = 3;
 
 /** Adds a node's largest local-path volumes to the finding that its disk is full. Evictions do not shrink them. */
-export function withLargestVolumes(finding: Finding, node: string, facts: Facts): Finding {
+export function withLargestVolumes(finding: Cause, node: string, facts: Facts): Cause {
   const volumes = (facts.thorough ? facts.list(persistentvolumes, { quiet: true }) : undefined)?.flatMap((volume) => {
     const place = localPathOf(volume);
     return place?.node === node ? [{ place, ...volume.spec }] : [];

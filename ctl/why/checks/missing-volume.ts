@@ -10,7 +10,7 @@ import {
   fillsNewVolume,
 } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { checkReplication } from '../../losses/volume-findings.ts';
-import { type Cause, isNote } from '../explanation.ts';
+import { isMild, type TracedCause } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 
 /** A new volume's operation never fails for good, so what it waits for is a fault. */
@@ -22,7 +22,7 @@ export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
   if (from !== undefined)
     return {
       id: 'VolumeOperation',
-      severity: 'fault',
+      level: 'down',
       summary: `the volume waits for the files of the old node ${from.node}`,
       evidence: [`they are in ${from.path}`, waitingFor ?? []].flat(),
       next: `stop the old pods on ${from.node}, and copy the files from there as root`,
@@ -31,7 +31,7 @@ export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
   const isStuck = waitingFor !== undefined && (fillsNewVolume(blocking) || blocking.step === 'Undo');
   return {
     id: 'VolumeOperation',
-    severity: isStuck ? 'fault' : 'waiting',
+    level: isStuck ? 'down' : 'waiting',
     summary: `the volume ${describeOperation(blocking)}, and its pods start on node ${target.node} afterwards`,
     evidence: waitingFor === undefined ? [] : [waitingFor],
     ...(isStuck && { next: 'fix the error above, and the operation continues', command: 'balsactl volume list' }),
@@ -47,14 +47,14 @@ export const checkBoundVolume: Check<PersistentVolumeClaim> = ({ spec: { volumeN
 };
 
 /** The causes of a pod's claims. */
-export const followClaims = (pod: Pod, { facts, follow }: Walk, phases = ['Bound']): Cause[] =>
+export const followClaims = (pod: Pod, { facts, follow }: Walk, phases = ['Bound']): TracedCause[] =>
   podInfoOf(pod)
     .claims.flatMap((name) => facts.get(persistentvolumeclaims, pod.metadata.namespace, name, { optional: true }) ?? [])
     .filter(({ status }) => phases.includes(status?.phase ?? ''))
     .flatMap(follow);
 
-const stopsPods = (cause: Cause): boolean =>
-  ['VolumeMissing', 'VolumeOperation', 'VolumeReplication'].includes(cause.id) && !isNote(cause);
+const stopsPods = (cause: TracedCause): boolean =>
+  ['VolumeMissing', 'VolumeOperation', 'VolumeReplication'].includes(cause.id) && !isMild(cause);
 
 /** A missing or busy volume also stops a pod that has run before: its containers do not start again. */
 export const checkPodVolumes: Check<Pod> = (pod, walk) =>

@@ -2,7 +2,7 @@
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Walk } from '../walk.ts';
 import { shortName, some } from '../words.ts';
@@ -32,7 +32,7 @@ function buildsOf(pod: Pod, facts: Facts): Build[] {
 }
 
 /** `pods`: the active pods of a ReplicaSet, StatefulSet or DaemonSet. */
-export function checkBuilds(workload: KubernetesObject, pods: readonly Pod[], walk: Walk): Finding[] {
+export function checkBuilds(workload: KubernetesObject, pods: readonly Pod[], walk: Walk): Cause[] {
   const imageIds = Map.groupBy(
     pods.flatMap(({ status }) => status?.containerStatuses?.filter(({ imageID }) => imageID) ?? []),
     ({ name }) => name,
@@ -45,7 +45,7 @@ export function checkBuilds(workload: KubernetesObject, pods: readonly Pod[], wa
     pods.flatMap((pod) => buildsOf(pod, walk.facts)),
     ({ pod, scope }) => `${pod.metadata.labels?.['controller-revision-hash']} ${scope}`,
   );
-  return [...scopes.values()].flatMap((builds): Finding[] => {
+  return [...scopes.values()].flatMap((builds): Cause[] => {
     const byDigest = Map.groupBy(builds, ({ digest }) => digest);
     if (byDigest.size < 2) return [];
     const { container, image } = builds[0]!;
@@ -54,6 +54,6 @@ export function checkBuilds(workload: KubernetesObject, pods: readonly Pod[], wa
     );
     const summary = `its pods run ${byDigest.size} different builds of the image ${image} in container ${container}`;
     const next = 'give each build a tag of its own, or name the image by its digest';
-    return [{ ...warning, id: 'MixedBuilds', summary, evidence, ...changeTemplate(workload, walk, next) }];
+    return [{ level: 'will-break', id: 'MixedBuilds', summary, evidence, ...changeTemplate(workload, walk, next) }];
   });
 }

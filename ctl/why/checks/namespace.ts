@@ -2,15 +2,13 @@ import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Namespace } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
-import type { Finding } from '../explanation.ts';
+import { graceMs } from '../../../daemon/health/rules/progress.ts';
+import type { Cause } from '../explanation.ts';
 import { customResource, type Facts } from '../facts.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
 import { since } from '../words.ts';
 import { checkFinalizers } from './finalizers.ts';
 import { isRecent } from './warning-events.ts';
-
-/** How long the namespace controller may take over an empty namespace. */
-const finalizingMs = 5_000;
 
 export const contents: readonly Resource[] = [
   ...[resources.pods, resources.deployments, resources.replicasets, resources.statefulsets, resources.daemonsets],
@@ -48,7 +46,7 @@ const brokenContents: Check<Namespace> = ({ metadata }, { facts, follow }) => {
   return [...objects, ...otherContents(metadata.name ?? '', facts)]
     .filter((object) => !uids.has(controllerOf(object)?.uid ?? ''))
     .flatMap(follow)
-    .filter(({ severity, warns }) => severity !== 'note' || warns);
+    .filter(({ level }) => level !== 'note');
 };
 
 const trueConditions = ({ status }: Namespace) => status?.conditions?.filter((one) => one.status === 'True') ?? [];
@@ -69,7 +67,7 @@ const deletionFailures: Check<Namespace> = (namespace) =>
     .filter(({ type }) => type.endsWith('Failure'))
     .map(({ type, message = '' }) => ({
       id: 'Terminating',
-      severity: 'fault',
+      level: 'down',
       summary: `its content cannot be deleted (${type})`,
       evidence: [message],
       next: 'delete one of the remaining objects yourself to see what refuses; most often it is a webhook whose server is gone',
@@ -80,14 +78,14 @@ const deletionFailures: Check<Namespace> = (namespace) =>
     }));
 
 /** For a caller who may not see the content, the namespace's own report names the finalizers. */
-const reported: Check<Namespace> = (namespace, { facts }): Finding => {
+const reported: Check<Namespace> = (namespace, { facts }): Cause => {
   const conditions = trueConditions(namespace);
   const evidence = conditions.map(({ message = '' }) => message);
-  const isLate = since(namespace.metadata.deletionTimestamp, facts) > finalizingMs;
+  const isLate = since(namespace.metadata.deletionTimestamp, facts) > graceMs.finalizing;
   if (isLate && conditions.some(({ type }) => type === 'NamespaceFinalizersRemaining'))
     return {
       id: 'Finalizer',
-      severity: 'fault',
+      level: 'down',
       summary: 'finalizers of its content block its deletion',
       evidence,
       next: 'start the controllers of these finalizers, or ask again as a user who may list that content',
@@ -96,11 +94,11 @@ const reported: Check<Namespace> = (namespace, { facts }): Finding => {
   if (isLate && finalizers.length > 0 && !finalizers.includes('kubernetes'))
     return {
       id: 'Finalizer',
-      severity: 'fault',
+      level: 'down',
       summary: `the finalizer ${finalizers.join(', ')} in its spec blocks its deletion`,
       next: "check the finalizer's controller; it is removed through the namespace's finalize subresource",
     };
-  return { id: 'Terminating', severity: 'waiting', summary: 'its content is being deleted', evidence };
+  return { id: 'Terminating', level: 'waiting', summary: 'its content is being deleted', evidence };
 };
 
 const checkTerminating = firstOf(allOf<Namespace>(deletionFailures, remainingContent, checkFinalizers), reported);

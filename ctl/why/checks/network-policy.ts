@@ -17,7 +17,7 @@ import {
   type PolicyRule,
   policyRules,
 } from '../../../daemon/network/policy/policy-rules.ts';
-import type { Finding, Severity } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check, Walk } from '../walk.ts';
 import { editCommand, labelText, shortName, some } from '../words.ts';
@@ -133,18 +133,18 @@ function labelsAgainst({ direction, policies }: Isolation, peer: Pod): string[] 
   ];
 }
 
-function finding(severity: Severity, isolation: Isolation, effect: string, peer?: Pod): Finding {
+function finding(level: Cause['level'], isolation: Isolation, effect: string, peer?: Pod): Cause {
   const { direction, policies } = isolation;
   return {
     id: 'NetworkPolicy',
-    severity,
+    level,
     summary: `NetworkPolicy ${some(policies.map(({ metadata }) => metadata.name))} ${effect}`,
     evidence: [
       ...allowances(isolation),
-      ...(severity === 'fault' ? isolation.near() : []),
+      ...(level === 'down' ? isolation.near() : []),
       ...(peer ? labelsAgainst(isolation, peer) : []),
     ],
-    ...(severity === 'fault'
+    ...(level === 'down'
       ? {
           next: `add an ${direction} rule that allows it, or correct an existing rule${direction === 'egress' ? "; name the destination's pods and targetPort, not its Service's address and port" : ''}`,
           command: editCommand(policies[0]!),
@@ -156,7 +156,7 @@ function finding(severity: Severity, isolation: Isolation, effect: string, peer?
 const portText = ({ port }: Destination): string => (port === undefined ? '' : ` to port ${port}`);
 
 /** Both ends must allow a connection. */
-function blocksClient(client: Pod, to: Destination, facts: Facts, target = ` to ${shortName(to.pod)}`): Finding[] {
+function blocksClient(client: Pod, to: Destination, facts: Facts, target = ` to ${shortName(to.pod)}`): Cause[] {
   if (client.metadata.uid === to.pod.metadata.uid) return [];
   const isOwnNode = client.spec.hostNetwork || to.pod.spec.hostNetwork;
   if (isOwnNode && client.spec.nodeName === to.pod.spec.nodeName) return [];
@@ -167,7 +167,7 @@ function blocksClient(client: Pod, to: Destination, facts: Facts, target = ` to 
   return ends.flatMap(({ isolation, peer }) =>
     isolation === undefined || isolation.rules.some((rule) => allowsPeer(rule, addressOf(peer)) && allowsPort(rule, to))
       ? []
-      : finding('fault', isolation, `blocks ${isolation.direction} from ${shortName(client)}${target}`, peer),
+      : finding('down', isolation, `blocks ${isolation.direction} from ${shortName(client)}${target}`, peer),
   );
 }
 
@@ -204,7 +204,7 @@ function admitsAsTraefik({ policies }: Isolation, open: readonly PolicyRule[], f
 }
 
 /** Without a client in question, isolation is a fault only if it leaves the Service without any. */
-function blocksEverybody(service: Service, to: Destination, facts: Facts): Finding[] {
+function blocksEverybody(service: Service, to: Destination, facts: Facts): Cause[] {
   const alone = isolationOf(to.pod, 'ingress', [], facts);
   const open = alone?.rules.filter((rule) => allowsPort(rule, to)) ?? [];
   if (alone === undefined || open.some(({ peers }) => peers === undefined)) return [];
@@ -215,19 +215,19 @@ function blocksEverybody(service: Service, to: Destination, facts: Facts): Findi
     // A pod's own node always reaches it.
     const remote = proxies.filter((node) => node !== to.pod.spec.nodeName);
     const effect = `blocks the Ingress proxy of other nodes${portText(to)}: it connects from the node, which only an ipBlock matches`;
-    return remote.length > 0 && !admitsAsTraefik(alone, open, facts) ? [finding('fault', alone, effect)] : limited;
+    return remote.length > 0 && !admitsAsTraefik(alone, open, facts) ? [finding('down', alone, effect)] : limited;
   }
-  if (open.length === 0) return [finding('fault', alone, `blocks all ingress${portText(to)}`)];
+  if (open.length === 0) return [finding('down', alone, `blocks all ingress${portText(to)}`)];
   const everyPod = facts.list(resources.pods, { quiet: true });
   const resolved = everyPod && isolationOf(to.pod, 'ingress', everyPod, facts);
   const isUnmatched = resolved?.rules.every((rule) => !allowsPort(rule, to) || rule.peers?.ips.length === 0);
   if (!isUnmatched) return limited;
   const next = 'correct its selectors, unless its clients only run at times';
-  return [{ ...finding('fault', alone, `opens port ${to.port} only to pods that do not exist`), next }];
+  return [{ ...finding('down', alone, `opens port ${to.port} only to pods that do not exist`), next }];
 }
 
 /** Egress rules of the Service's own namespace, where most of its clients are. */
-function blocksNeighbours(to: Destination, facts: Facts): Finding[] {
+function blocksNeighbours(to: Destination, facts: Facts): Cause[] {
   const { namespace } = to.pod.metadata;
   const policies = facts.list(resources.networkpolicies, { namespace });
   if (!policies?.some(({ spec }) => spec.policyTypes?.includes('Egress'))) return [];
@@ -245,7 +245,7 @@ function blocksNeighbours(to: Destination, facts: Facts): Finding[] {
 }
 
 /** Checks a client's egress to the endpoints that are no pods, such as the servers behind the Service `kubernetes`. */
-function blocksAddresses(client: Pod, service: Service, facts: Facts): Finding[] {
+function blocksAddresses(client: Pod, service: Service, facts: Facts): Cause[] {
   const isolation = isolationOf(client, 'egress', [], facts);
   if (isolation === undefined) return [];
   const blocked = (slicesOf(service, facts) ?? []).flatMap(({ endpoints, ports }) =>
@@ -263,7 +263,7 @@ function blocksAddresses(client: Pod, service: Service, facts: Facts): Finding[]
   );
   const effect = `blocks egress from ${shortName(client)} to ${targets}, where ${shortName(service)} leads`;
   const next = `allow ${targets} in an egress rule with an ipBlock: policies do not see a Service's own address and port`;
-  return targets ? [{ ...finding('fault', isolation, effect), next }] : [];
+  return targets ? [{ ...finding('down', isolation, effect), next }] : [];
 }
 
 /** What another policy engine needs, unless the client's policies allow the address of Balsa's DNS. */
@@ -278,7 +278,7 @@ export function dnsPolicyAdvice(client: Pod, facts: Facts): string | undefined {
   return `Balsa's DNS has no pods, so other policy engines need a rule for it in NetworkPolicy ${names}: ${dnsEgressAdvice(address)}`;
 }
 
-export function checkServicePolicies(service: Service, pods: readonly Pod[], { facts, client }: Walk): Finding[] {
+export function checkServicePolicies(service: Service, pods: readonly Pod[], { facts, client }: Walk): Cause[] {
   if (!facts.thorough) return [];
   if (!hasSelector(service)) return client ? blocksAddresses(client, service, facts) : [];
   // Policies tell pods apart by their labels.

@@ -2,7 +2,7 @@
 import type { Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { registryOf } from '../../../daemon/kubelet/images/reference.ts';
-import { asNeeded, type Finding, isFault } from '../explanation.ts';
+import { asNeeded, type Cause, isFault } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Walk } from '../walk.ts';
 
@@ -17,7 +17,7 @@ function serviceNamed(host: string, home: string | undefined, facts: Facts): Ser
 }
 
 /** `finding` with its reason, if the node could not resolve `host` and that is the name of a Service. */
-function withServiceName(finding: Finding, host: string, pod: Pod, facts: Facts, use: string): Finding | undefined {
+function withServiceName(finding: Cause, host: string, pod: Pod, facts: Facts, use: string): Cause | undefined {
   if (!finding.evidence?.some((line) => saysUnresolved.test(line))) return undefined;
   const service = serviceNamed(host, pod.metadata.namespace, facts);
   if (!service && !/\.svc(\.|$)/.test(host)) return undefined;
@@ -40,7 +40,7 @@ function serviceAt(host: string, port: number, facts: Facts): Service | undefine
 }
 
 /** A failed pull, and what the cluster knows of a registry that runs in it. */
-export function withRegistryService(pull: Finding, image: string, pod: Pod, { facts, follow }: Walk): Finding[] {
+export function withRegistryService(pull: Cause, image: string, pod: Pod, { facts, follow }: Walk): Cause[] {
   const [host = '', port = '443'] = registryOf(image).split(':');
   if (host === 'docker.io') return [pull];
   const named = withServiceName(pull, host, pod, facts, "the image's registry");
@@ -50,7 +50,7 @@ export function withRegistryService(pull: Finding, image: string, pod: Pod, { fa
 }
 
 /** A failed mount of the volume that the kubelet's diagnosis names in `field`. */
-export function withNfsService(mount: Finding, field: string, pod: Pod, { facts }: Walk): Finding {
+export function withNfsService(mount: Cause, field: string, pod: Pod, { facts }: Walk): Cause {
   const volume = pod.spec.volumes?.[Number(/^spec\.volumes\[(\d+)\]/.exec(field)?.[1])];
   const claimName = volume?.persistentVolumeClaim?.claimName;
   const claim = claimName ? facts.get(persistentvolumeclaims, pod.metadata.namespace, claimName, quiet) : undefined;

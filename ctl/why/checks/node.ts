@@ -14,7 +14,7 @@ import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';
-import { type Finding, isFault, type Step, warning } from '../explanation.ts';
+import { type Cause, isFault, type Step } from '../explanation.ts';
 import { uncordonCommand } from '../remedies.ts';
 import { allOf, type Check } from '../walk.ts';
 import { age, count, editCommand, shortName, some } from '../words.ts';
@@ -23,7 +23,7 @@ import { withLargestVolumes } from './largest-volumes.ts';
 import { followPods } from './pod.ts';
 
 /** The wording of a node's problem. Default: its type and message. */
-type Words = (node: Node) => Partial<Finding> & Pick<Finding, 'id' | 'summary'>;
+type Words = (node: Node) => Partial<Cause> & Pick<Cause, 'id' | 'summary'>;
 
 const onThatNode = (next: string): Step => ({ next: `${next}on that node, run`, command: 'balsactl doctor' });
 const pressure =
@@ -77,7 +77,7 @@ const words: Readonly<Record<string, Words>> = {
   }),
   TooManyPods: () => ({
     id: 'NodeProblem',
-    ...warning,
+    level: 'will-break',
     summary: 'the node is full',
     next: 'raise its --max-pods, or add a node',
   }),
@@ -104,9 +104,9 @@ const problems: Check<Node> = (node, walk) => {
     .filter(({ type, message }) => type !== componentsCondition && !isFailingDisk(type, message))
     .map((problem) => {
       const { type, isFault, message, since } = problem;
-      const finding: Finding = {
+      const finding: Cause = {
         id: 'NodeProblem',
-        severity: isFault && !isIntended ? 'fault' : 'note',
+        level: isFault && !isIntended ? 'down' : 'note',
         summary: `the node has the ${type.includes('/') ? 'taint' : 'condition'} ${type}`,
         evidence: [since ? `for ${age(since, facts)}${message && `: ${message}`}` : message],
         ...own(words, type)?.(node),
@@ -131,16 +131,16 @@ const blockedDrain: Check<Node> = (node, walk) => {
   return walk.facts
     .list(poddisruptionbudgets)
     ?.filter(isExhausted)
-    .flatMap((budget): Finding[] => {
+    .flatMap((budget): Cause[] => {
       const { namespace, name } = budget.metadata;
       const labels = labelSelectorMatcher(budget.spec?.selector);
       const held = evictable.filter(
         ({ metadata }) => metadata.namespace === namespace && labels.matches(metadata.labels),
       );
       if (held.length === 0) return [];
-      const blocked: Finding = {
+      const blocked: Cause = {
         id: 'DisruptionBudget',
-        severity: 'fault',
+        level: 'down',
         summary: `PodDisruptionBudget ${namespace}/${name} blocks a drain: ${some(held.map(shortName))} may not be evicted`,
         evidence: [budgetFigures(budget)],
         next: 'get more of its pods ready on other nodes, or relax the budget',
@@ -154,7 +154,7 @@ const failover: Check<Node> = (node, { facts, start }) => {
   if (node !== start || !facts.thorough || !isSilent(node)) return undefined;
   return outlooksOn(node, facts).map(({ pods, message, next }) => ({
     id: 'Failover',
-    severity: 'note',
+    level: 'note',
     summary: `pod ${some(pods)}: ${message}`,
     next,
   }));
@@ -163,7 +163,7 @@ const failover: Check<Node> = (node, { facts, start }) => {
 const flapping: Check<Node> = (node, { facts }) =>
   flappingOf(node, facts.now).map(({ cause }) => ({
     id: 'NodeProblem',
-    ...warning,
+    level: 'will-break',
     summary: cause,
     ...onThatNode('check its cable, Wi-Fi and power supply; '),
   }));
@@ -180,7 +180,7 @@ export const checkBudget: Check<PodDisruptionBudget> = (budget, walk) => {
     ...followPods(covered.filter(isPodActive), walk).filter(isFault),
     {
       id: 'DisruptionBudget',
-      severity: 'note',
+      level: 'note',
       summary: 'it allows no eviction, and so would block a drain',
       evidence: [budgetFigures(budget)],
     },

@@ -5,12 +5,12 @@ import type { StatefulSet } from '../../../daemon/apimachinery/types/apps-v1.ts'
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type Finding, isFault, warning } from '../explanation.ts';
+import { type Cause, isFault } from '../explanation.ts';
 import { deleteCommand } from '../remedies.ts';
 import type { Walk } from '../walk.ts';
 import { shortName } from '../words.ts';
 
-export function checkOutdatedPods({ spec, status }: StatefulSet, pods: readonly Pod[], walk: Walk): Finding[] {
+export function checkOutdatedPods({ spec, status }: StatefulSet, pods: readonly Pod[], walk: Walk): Cause[] {
   if (!status?.updateRevision || spec?.updateStrategy?.rollingUpdate?.partition) return [];
   const active = pods.filter(isPodActive);
   const old = active.filter(({ metadata }) => metadata.labels?.['controller-revision-hash'] !== status.updateRevision);
@@ -22,7 +22,7 @@ export function checkOutdatedPods({ spec, status }: StatefulSet, pods: readonly 
   return [
     {
       id: 'RolloutStuck',
-      severity: 'fault',
+      level: 'down',
       summary: `${shortName(stuck)} fails with an earlier template, and the rollout waits for it to be ready`,
       evidence: faults.map(({ summary }) => summary),
       next: 'delete the pod; it comes back with the current template and the same claims',
@@ -32,7 +32,7 @@ export function checkOutdatedPods({ spec, status }: StatefulSet, pods: readonly 
 }
 
 /** The causes of a CronJob's unfinished Job, and what that Job does to later runs. */
-export function followActiveJob(cronJob: CronJob, job: Job, { facts, follow }: Walk): readonly Finding[] {
+export function followActiveJob(cronJob: CronJob, job: Job, { facts, follow }: Walk): readonly Cause[] {
   const causes = follow(job);
   const forbids = cronJob.spec?.concurrencyPolicy === 'Forbid';
   const blocks = forbids ? ', and concurrencyPolicy Forbid starts no other Job meanwhile' : '';
@@ -42,10 +42,10 @@ export function followActiveJob(cronJob: CronJob, job: Job, { facts, follow }: W
     const summary = `${shortName(job)} is stuck with an earlier template${blocks}`;
     const evidence = causes.filter(isFault).map((cause) => cause.summary);
     const next = 'delete that Job; the next run has the current template';
-    return [{ ...found, severity: 'fault', summary, evidence, next }];
+    return [{ ...found, level: 'down', summary, evidence, next }];
   }
   const skipped = forbids && facts.events(cronJob).find(({ reason }) => reason === 'JobAlreadyActive');
   if (!skipped || lastSeen(skipped) <= Date.parse(job.metadata.creationTimestamp ?? '')) return causes;
   const next = 'set activeDeadlineSeconds in the jobTemplate to limit later runs; if this one hangs, delete it';
-  return [...causes, { ...found, ...warning, summary: `${shortName(job)} still runs${blocks}`, next }];
+  return [...causes, { ...found, level: 'will-break', summary: `${shortName(job)} still runs${blocks}`, next }];
 }

@@ -38,7 +38,7 @@ export const endedByCluster: Check<Pod> = (pod, walk) => {
   const { reason, message = '' } = pod.status ?? {};
   if (!reason) return undefined;
   const isEvicted = reason === 'Evicted';
-  const found = { id: isEvicted ? 'Evicted' : 'PodFailed', severity: 'fault', evidence: [message] } as const;
+  const found = { id: isEvicted ? 'Evicted' : 'PodFailed', level: 'down', evidence: [message] } as const;
   const summary = isEvicted ? `node ${pod.spec.nodeName} evicted it` : `it failed: ${reason}`;
   const diagnosis = diagnosisOf(pod, 'EndedByNode');
   if (diagnosis)

@@ -4,7 +4,7 @@ import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems } from '../../../daemon/health/rules/node-conditions.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { localVolumeOf, outlookOf } from '../../losses/lost-node.ts';
-import { isNote, isTrouble, warning } from '../explanation.ts';
+import { asWarning, type Cause, isMild, isTrouble } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';
 import type { Check } from '../walk.ts';
 import { nextStartPrefix } from '../words.ts';
@@ -43,7 +43,7 @@ export const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
   if (node === null)
     return {
       id: 'MissingNode',
-      severity: 'fault',
+      level: 'down',
       summary: `its node ${nodeName} does not exist`,
       next: pod.status?.startTime
         ? 'the node was removed: the pod is deleted in about a minute, and its controller, if it has one, makes another'
@@ -54,11 +54,14 @@ export const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
 
   const ofNode = follow(node).filter(({ id }) => id === 'NodeNotReady');
   // A node that is off on purpose has no fault.
-  const outlook = isSilent(node) && !ofNode.every(isNote) && outlookOf(pod, node, facts);
+  const outlook = isSilent(node) && !ofNode.every(isMild) && outlookOf(pod, node, facts);
   return outlook
-    ? [...ofNode, { id: 'Failover', severity: 'fault', summary: `it ${outlook.message}`, next: outlook.next }]
+    ? [...ofNode, { id: 'Failover', level: 'down', summary: `it ${outlook.message}`, next: outlook.next }]
     : ofNode;
 };
+
+/** A pod whose writes are suspended may still be ready, and must not be called healthy. */
+const suspendsWrites = ({ id, level }: Cause): boolean => id === 'VolumeReplication' && level === 'waiting';
 
 /** Warns of faults in a running pod's claims, node, ConfigMaps and Secrets. */
 export const atRisk: Check<Pod> = (pod, walk) => {
@@ -66,7 +69,9 @@ export const atRisk: Check<Pod> = (pod, walk) => {
   if (!facts.thorough) return undefined;
   const node = troubledNodes(facts).get(pod.spec.nodeName);
   return [
-    ...followClaims(pod, walk, ['Bound', 'Pending', 'Lost']).filter(isTrouble),
+    ...followClaims(pod, walk, ['Bound', 'Pending', 'Lost']).filter(
+      (cause) => isTrouble(cause) || suspendsWrites(cause),
+    ),
     ...(node
       ? follow(node).filter(
           (cause) => isTrouble(cause) && ['NodeNotReady', 'NodePressure', 'NodeProblem'].includes(cause.id),
@@ -76,5 +81,5 @@ export const atRisk: Check<Pod> = (pod, walk) => {
       ...found,
       summary: nextStartPrefix + found.summary,
     })),
-  ].map((found) => ({ ...found, ...warning }));
+  ].map(asWarning);
 };

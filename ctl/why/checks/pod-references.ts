@@ -3,7 +3,7 @@ import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { withUsedVolumes } from '../../../daemon/kubelet/pods/used-volumes.ts';
-import type { Finding } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { ReadOptions } from '../facts.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { keysOf, type Source } from '../settings/settings.ts';
@@ -57,10 +57,10 @@ function* neededBy(pod: Pod): Generator<Reference> {
 }
 
 /** ConfigMaps, Secrets and keys that a pod needs and that do not exist. */
-export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Finding[] {
+export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Cause[] {
   const { facts } = walk;
   const { namespace } = pod.metadata;
-  return [...neededBy(pod)].flatMap(([kind, source, user]): Finding | Finding[] => {
+  return [...neededBy(pod)].flatMap(([kind, source, user]): Cause | Cause[] => {
     if (!source?.name || source.optional) return [];
     const { resource, id, create } = kinds[kind];
     const keys = source.key === undefined ? (source.items ?? []).map(({ key }) => key) : [source.key];
@@ -72,7 +72,7 @@ export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Fi
       const literals = (keys.length > 0 ? keys : ['KEY']).map((key) => `--from-literal=${key}=VALUE`);
       return {
         id,
-        severity: 'fault',
+        level: 'down',
         summary: `${kind} ${source.name} does not exist${hint}`,
         evidence: [`${user} needs it`, ...inOtherNamespaces(facts, resource, source.name)],
         ...(hint
@@ -85,7 +85,7 @@ export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Fi
       .filter((key) => !present.includes(key))
       .map((key) => ({
         id: 'MissingKey',
-        severity: 'fault',
+        level: 'down',
         summary: `${kind} ${source.name} has no key ${key}${didYouMean(key, present)}`,
         evidence: [`${user} needs it`, `its keys: ${some(present, 8) || 'none'}`],
         next: 'correct the reference, or add the key',

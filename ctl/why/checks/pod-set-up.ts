@@ -44,7 +44,7 @@ export const setUpFailed: Check<Pod> = (pod, walk) => {
   const [id, what] = own(setUpFailures, diagnosis ? step : (event?.reason ?? '')) ?? [];
   if (id === undefined) return undefined;
   const summary = `${what} on node ${pod.spec.nodeName}`;
-  const found = { id, severity: 'fault', summary, evidence: [event?.message ?? ''] } as const;
+  const found = { id, level: 'down', summary, evidence: [event?.message ?? ''] } as const;
   if (diagnosis) {
     const failure = {
       ...found,

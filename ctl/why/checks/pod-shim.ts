@@ -33,7 +33,7 @@ export const shimSilent: Check<Pod> = (pod, { facts }) => {
   const { next, command } = nodeLogStep(pod);
   return {
     id: 'ShimUnresponsive',
-    severity: 'fault',
+    level: 'down',
     summary: `its containerd shim on node ${pod.spec.nodeName} does not answer, so its containers may not be running`,
     evidence: [event.message ?? ''],
     next: `a stuck shim is replaced within two minutes, but a slow one is not; if this lasts, ${next}`,

@@ -5,12 +5,12 @@ import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods as podResource, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { hasCompleted, isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
-import { podGraceMs, startingMs } from '../../../daemon/health/rules/progress.ts';
+import { levelAfter, podGraceMs, startingMs } from '../../../daemon/health/rules/progress.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import { isSlowToStop, servicesWaitingFor, withoutEndpoint } from '../../../daemon/health/rules/slow-stop.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type Cause, nameOf } from '../explanation.ts';
+import { isMild, nameOf, type TracedCause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { allOf, type Check, findingsOf, firstOf, ifSound, type Walk } from '../walk.ts';
 import { commandFor, since } from '../words.ts';
@@ -43,10 +43,10 @@ const withinGracePeriod: Check<Pod> = (pod, { facts }) => {
       })
     : [];
   if (waiting.length === 0)
-    return { id: 'Terminating', severity: 'waiting', summary: 'it is shutting down, within its grace period' };
+    return { id: 'Terminating', level: 'waiting', summary: 'it is shutting down, within its grace period' };
   return {
     id: 'Terminating',
-    severity: 'fault',
+    level: 'down',
     summary: `it is still shutting down, and ${withoutEndpoint(waiting)}`,
     evidence: [`its grace period ends at ${pod.metadata.deletionTimestamp}`],
     next: 'see what it waits for, such as clients that stay connected. Do not force its deletion, because it still runs',
@@ -61,7 +61,7 @@ const stopping: Check<Pod> = (pod, walk) => {
   const warning = walk.facts.events(pod).find(({ type }) => type === 'Warning');
   return {
     id: 'Terminating',
-    severity: 'fault',
+    level: 'down',
     summary: `node ${pod.spec.nodeName} has not stopped it, though its grace period is over`,
     evidence: warning && lastSeen(warning) >= Date.parse(deletionTimestamp ?? '') ? [warning.message ?? ''] : [],
     ...nodeLogStep(pod),
@@ -70,7 +70,7 @@ const stopping: Check<Pod> = (pod, walk) => {
 
 const failed: Check<Pod> = (pod) => ({
   id: 'PodFailed',
-  severity: 'fault',
+  level: 'down',
   summary: 'it failed',
   evidence: [findCondition(pod.status?.conditions, 'DisruptionTarget')?.message ?? ''],
   next: 'a failed pod does not run again: create it again, in a Deployment or a Job if it should be replaced',
@@ -83,7 +83,7 @@ const readinessGates: Check<Pod> = ({ spec, status }, { facts }) => {
     .filter(({ conditionType }) => !isConditionTrue(status?.conditions, conditionType))
     .map(({ conditionType }) => ({
       id: 'ReadinessGate',
-      severity: since(containers.lastTransitionTime, facts) < podGraceMs ? 'waiting' : 'fault',
+      level: levelAfter(since(containers.lastTransitionTime, facts), podGraceMs),
       summary: `its readiness gate ${conditionType} is not True`,
       evidence: [findCondition(status?.conditions, conditionType)?.message ?? ''],
       next: `start the controller that sets ${conditionType}, or remove the entry from readinessGates`,
@@ -98,7 +98,7 @@ const starting: Check<Pod> = (pod, { facts }) => {
   const doing = event?.reason === 'Waiting' ? event.message?.replace(/^W/, 'w') : 'starting';
   return {
     id: 'Starting',
-    severity: isLate ? 'fault' : 'waiting',
+    level: isLate ? 'down' : 'waiting',
     summary: isLate ? 'it has not started in over ten minutes' : `it is ${doing}`,
     evidence: event ? [`last event: ${event.message}`] : [],
     ...(isLate && nodeLogStep(pod)),
@@ -107,7 +107,7 @@ const starting: Check<Pod> = (pod, { facts }) => {
 
 const running: Check<Pod> = (pod, walk) => {
   const found = findingsOf(allOf(checkContainers, checkSubPaths, readinessGates)(pod, walk));
-  return found.some(({ severity }) => severity !== 'note')
+  return !found.every(isMild)
     ? [...found, ...followClaims(pod, walk).filter(({ id }) => id === 'VolumeUnused')]
     : [...found, ...findingsOf(firstOf(checkRunningInit, checkLingering, starting)(pod, walk))];
 };
@@ -163,7 +163,7 @@ function likenessOf(pod: Pod, facts: Facts): string {
 }
 
 /** The causes of many pods. Of those that are alike, only the oldest is checked. */
-export function followPods(pods: readonly Pod[], { facts, follow }: Walk): Cause[] {
+export function followPods(pods: readonly Pod[], { facts, follow }: Walk): TracedCause[] {
   const risksOf = (pod: Pod): unknown[] => [
     troubledNodes(facts).has(pod.spec.nodeName) && pod.spec.nodeName,
     facts.thorough && silentShimEvent(pod, facts)?.message,

@@ -23,13 +23,13 @@ function findingsOf(name, spec, endpoints = []) {
   return [service, deployment].map((start) =>
     walkFrom(start, checkObject, facts, {})
       .filter(({ objects }) => objects[0].kind === 'Service')
-      .map(({ id, severity, warns }) => `${warns ? 'warning' : severity} ${id}`)
+      .map(({ id, level }) => `${level} ${id}`)
       .join(),
   );
 }
 
 t.test('a workload has a warning if its Service has lost its selector', async (t) => {
-  const lost = ['fault NoEndpoints', 'warning NoEndpoints'];
+  const lost = ['down NoEndpoints', 'will-break NoEndpoints'];
   t.strictSame(findingsOf('db', { ports }), lost);
   t.strictSame(findingsOf('postgres', { ports }), lost, "the Service has the workload's labels");
   t.strictSame(findingsOf('db-headless', { clusterIP: 'None' }), lost, 'the Service has no ports');

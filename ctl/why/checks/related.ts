@@ -5,7 +5,7 @@ import type { Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type Cause, isFault, isNote, isTrouble, warning } from '../explanation.ts';
+import { asWarning, isFault, isMild, isTrouble, type TracedCause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { type Check, findingsOf, type Walk } from '../walk.ts';
 import { count } from '../words.ts';
@@ -74,11 +74,11 @@ const related: Readonly<Record<string, (object: never, facts: Facts) => readonly
 };
 
 /** An object works although one of these does not, so their faults are its warnings. */
-export const checkRelated = (object: KubernetesObject, { facts, follow }: Walk): Cause[] =>
+export const checkRelated = (object: KubernetesObject, { facts, follow }: Walk): TracedCause[] =>
   (own(related, object.kind ?? '')?.(object as never, facts) ?? [])
     .flatMap(follow)
     .filter((cause) => isTrouble(cause) && cause.path.length === 1)
-    .map((cause) => ({ ...cause, ...warning }));
+    .map(asWarning);
 
 const isOwnedBy = ({ metadata }: KubernetesObject, owner: KubernetesObject): boolean =>
   metadata?.ownerReferences?.some(({ uid }) => uid === owner.metadata?.uid) ?? false;
@@ -102,9 +102,9 @@ const checkOwned: Check<KubernetesObject> = (owner, { facts, follow }) =>
  */
 export const checkOwner: Check<KubernetesObject> = (owner, walk) => {
   const ofOwned = findingsOf(checkOwned(owner, walk));
-  if (ofOwned.every(isNote)) return [...checkConditions(owner), ...ofOwned];
+  if (ofOwned.every(isMild)) return [...checkConditions(owner), ...ofOwned];
   if (!ofOwned.some(isFault)) return [...ofOwned, ...checkConditionsOfStarting(owner, walk.facts)];
-  return [...ofOwned, ...checkConditions(owner).map((found) => (isFault(found) ? { ...found, ...warning } : found))];
+  return [...ofOwned, ...checkConditions(owner).map((found) => (isFault(found) ? asWarning(found) : found))];
 };
 
 /** Counts the pods that a custom resource owns itself. */

@@ -7,10 +7,11 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { graceMs } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { fieldChanges } from '../../history/field-changes.ts';
 import { valueAt } from '../../undo/cluster-fields.ts';
-import { type Cause, type Finding, isFault, isNote, isRemark, warning } from '../explanation.ts';
+import { asWarning, type Cause, isFault, isMild, isRemark, type TracedCause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { type Release, releaseNamed, releaseOf } from '../helm-releases.ts';
 import { findingsFor } from '../implausible/doubt.ts';
@@ -18,8 +19,6 @@ import { quotes } from '../settings/log-errors.ts';
 import { type Check, findingsOf, type Walk } from '../walk.ts';
 import { age, commandFor, shortName, since } from '../words.ts';
 
-/** Twice helm's default timeout. */
-const pendingMs = 600_000;
 const idleMs = 45_000;
 
 function liveObject({ apiVersion = '', kind = '', metadata }: KubernetesObject, release: Release, facts: Facts) {
@@ -67,10 +66,10 @@ const immutable: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The objects of a failed revision that differ from the stored ones where nothing may change. */
-const immutableChanges = (release: Release, facts: Facts): Finding[] =>
+const immutableChanges = (release: Release, facts: Facts): Cause[] =>
   release.manifests.flatMap((manifest) => {
     const live = own(immutable, manifest.kind ?? '') && liveObject(manifest, release, facts);
-    return (live ? own(immutable, manifest.kind ?? '')! : []).flatMap((path): Finding | [] => {
+    return (live ? own(immutable, manifest.kind ?? '')! : []).flatMap((path): Cause | [] => {
       const [present, wanted] = [live, manifest].map((object) => valueAt(object, ...path.split('.')));
       if (!wanted || equalJson(present, wanted)) return [];
       const ownsClaims = valueAt(live, 'spec', 'persistentVolumeClaimRetentionPolicy', 'whenDeleted') === 'Delete';
@@ -80,7 +79,7 @@ const immutableChanges = (release: Release, facts: Facts): Finding[] =>
           : `delete that object before the next upgrade, which interrupts it${ownsClaims ? ' and deletes its claims with their data' : ''}`;
       return {
         id: 'Implausible',
-        severity: 'fault',
+        level: 'down',
         summary: `its revision ${release.revision} changes ${path} of ${shortName(manifest)}, which is immutable`,
         evidence: fieldChanges(present, wanted, path).map(
           (one) =>
@@ -91,15 +90,15 @@ const immutableChanges = (release: Release, facts: Facts): Finding[] =>
     });
   });
 
-function state(release: Release, found: readonly Finding[], facts: Facts): Finding | [] {
+function state(release: Release, found: readonly Cause[], facts: Facts): Cause | [] {
   const { status, revision, description, time } = release;
   if (status === 'deployed') return [];
   const isPending = /^pending-|^uninstalling$/.test(status);
-  const isIdle = isPending && found.every(isNote) && hasNothingToWaitFor(release, facts);
-  const isLate = isIdle || since(time, facts) > pendingMs;
+  const isIdle = isPending && found.every(isMild) && hasNothingToWaitFor(release, facts);
+  const isLate = isIdle || since(time, facts) > graceMs.release;
   return {
     id: 'ReleaseFailed',
-    severity: isPending && !isLate ? 'waiting' : 'fault',
+    level: isPending && !isLate ? 'waiting' : 'down',
     summary: `its revision ${revision} ${isPending ? `has been ${status} for ${age(time, facts)}${isIdle ? ', with nothing to wait for: helm was interrupted' : ''}` : `has the status ${status}`}`,
     evidence: [description],
     next: isPending
@@ -110,11 +109,11 @@ function state(release: Release, found: readonly Finding[], facts: Facts): Findi
 }
 
 /** Charts bring headless Services for pods that may run elsewhere, so that a monitor finds them. */
-const isForMonitor = (object: KubernetesObject, { id, path }: Cause): boolean =>
+const isForMonitor = (object: KubernetesObject, { id, path }: TracedCause): boolean =>
   id === 'SelectorMatchesNothing' && path.length === 1 && (object as Service).spec.clusterIP === 'None';
 
 /** helm creates the objects of a release only after the hooks that come before them have ended. */
-function withHookOrder(cause: Cause, release: Release, facts: Facts): Cause {
+function withHookOrder(cause: TracedCause, release: Release, facts: Facts): TracedCause {
   const isOfHook = release.hooks.some(
     ({ kind, metadata }) => kind === cause.path[0]?.kind && metadata?.name === cause.path[0]?.name,
   );
@@ -139,15 +138,15 @@ const objects: Check<Release> = (release, { facts, follow }) => {
   );
   return [
     ...(isDeployed ? absentFrom(release, facts) : []).map(
-      (one): Finding => ({ ...absence(one, release), severity: 'fault' }),
+      (one): Cause => ({ ...absence(one, release), level: 'down' }),
     ),
     ...live
       .flatMap((object) =>
         follow(object).map((cause) =>
-          isForMonitor(object, cause) ? { ...cause, ...warning } : withHookOrder(cause, release, facts),
+          isForMonitor(object, cause) ? asWarning(cause) : withHookOrder(cause, release, facts),
         ),
       )
-      .filter((cause) => !isNote(cause) || cause.warns || isRemark(cause)),
+      .filter((cause) => cause.level !== 'note' || isRemark(cause)),
   ];
 };
 
@@ -167,7 +166,7 @@ export const followChartRelease: Check<HelmChart> = ({ metadata, spec }, { facts
 };
 
 /** An object that fails may lack one of its release that no field names, such as a RoleBinding or a NetworkPolicy. */
-export function checkRestOfRelease(object: KubernetesObject, found: readonly Finding[], walk: Walk): Finding[] {
+export function checkRestOfRelease(object: KubernetesObject, found: readonly Cause[], walk: Walk): Cause[] {
   const release = walk.suspicion || found.some(isFault) ? releaseOf(object, walk.facts) : undefined;
   if (release?.status !== 'deployed') return [];
   const doubts = absentFrom(release, walk.facts).map((one) => ({ ...absence(one, release), weight: 'odd' }) as const);

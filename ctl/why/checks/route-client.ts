@@ -4,7 +4,7 @@ import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { type ServingNode, servingNodes } from '../../../daemon/haproxy/serving-nodes.ts';
 import { hostPort } from '../../../daemon/lib/host-port.ts';
 import { type Reply, requestAt } from '../active/request.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { annotateCommand } from '../remedies.ts';
 import { commandFor, shortName } from '../words.ts';
@@ -31,7 +31,7 @@ interface Answered {
   readonly facts: Facts;
 }
 
-export function skipRequests(route: KubernetesObject, reason: string, facts: Facts): Finding[] {
+export function skipRequests(route: KubernetesObject, reason: string, facts: Facts): Cause[] {
   facts.skip({ what: `requests to ${shortName(route)}`, reason, forbidden: false }, false);
   return [];
 }
@@ -49,7 +49,7 @@ export function proxyFor(
   return proxy;
 }
 
-function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: Answered): Finding | undefined {
+function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: Answered): Cause | undefined {
   if (certificate === undefined || host === undefined) return undefined;
   const evidence = [`issued by ${certificate.issuer.replaceAll('\n', ', ')}`];
   const flaw = certificateFlaw(certificate, [host], facts.now);
@@ -57,7 +57,7 @@ function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: 
     const next = `give it a TLS Secret with a current certificate for ${host}; of several for one host, the oldest route's is served`;
     return {
       id: 'Certificate',
-      severity: 'fault',
+      level: 'down',
       summary: `the certificate that is served for ${host} ${flaw}`,
       evidence,
       next,
@@ -65,7 +65,7 @@ function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: 
   }
   if (distrust === undefined) return undefined;
   return {
-    ...warning,
+    level: 'will-break',
     id: 'Certificate',
     summary: `this machine does not trust the certificate of ${host} (${distrust})`,
     evidence,
@@ -73,17 +73,17 @@ function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: 
   };
 }
 
-function redirectLoop({ url, reply: { status = 0, location } }: Answered): Finding | undefined {
+function redirectLoop({ url, reply: { status = 0, location } }: Answered): Cause | undefined {
   if (status < 300 || status > 399 || (location !== url.href && location !== url.pathname)) return undefined;
   return {
-    ...warning,
+    level: 'will-break',
     id: 'RequestFailed',
     summary: `GET ${url} redirects to itself`,
     next: 'the proxy ends TLS, so make the program trust the header X-Forwarded-Proto, or turn its redirect off',
   };
 }
 
-function backendWantsTls({ route, visit, url, reply: { status }, facts }: Answered): Finding | undefined {
+function backendWantsTls({ route, visit, url, reply: { status }, facts }: Answered): Cause | undefined {
   const endpoint = (status === 400 || status === 502) && visit.backend && backendEndpoint(visit.backend, facts);
   const annotation = 'nginx.ingress.kubernetes.io/backend-protocol';
   if (
@@ -95,12 +95,17 @@ function backendWantsTls({ route, visit, url, reply: { status }, facts }: Answer
   if (requestEndpoint(endpoint, 'https', facts)?.certificate === undefined) return undefined;
   const summary = `GET ${url} answers ${status}, and ${shortName(endpoint.pod)} expects TLS`;
   if (route.kind !== 'Ingress')
-    return { ...warning, id: 'RequestFailed', summary, next: `give ${shortName(endpoint.service)} a BackendTLSPolicy` };
+    return {
+      level: 'will-break',
+      id: 'RequestFailed',
+      summary,
+      next: `give ${shortName(endpoint.service)} a BackendTLSPolicy`,
+    };
   const command = annotateCommand(route, annotation, 'HTTPS');
-  return { id: 'RequestFailed', severity: 'fault', summary, next: 'make the proxy speak TLS to it', command };
+  return { id: 'RequestFailed', level: 'down', summary, next: 'make the proxy speak TLS to it', command };
 }
 
-function notFound({ route, visit: { path, backend }, url, reply, facts }: Answered): Finding | undefined {
+function notFound({ route, visit: { path, backend }, url, reply, facts }: Answered): Cause | undefined {
   if (reply.status !== 404) return undefined;
   const endpoint = path !== '/' && backend ? backendEndpoint(backend, facts) : undefined;
   const servesRoot = ((endpoint && requestEndpoint(endpoint, 'http', facts)?.status) ?? 404) < 400;
@@ -109,7 +114,7 @@ function notFound({ route, visit: { path, backend }, url, reply, facts }: Answer
       ? `set the path to ${path.replace(/\/$/, '')}(/|$)(.*), pathType to ImplementationSpecific, and the annotation nginx.ingress.kubernetes.io/rewrite-target to /$2`
       : 'add a URLRewrite filter with replacePrefixMatch: /';
   return {
-    ...warning,
+    level: 'will-break',
     id: 'RequestFailed',
     summary: `GET ${url} answers 404${servesRoot ? ', though its backend serves /' : ''}`,
     next: servesRoot
@@ -118,12 +123,12 @@ function notFound({ route, visit: { path, backend }, url, reply, facts }: Answer
   };
 }
 
-function failed({ route, visit: { backend, addresses, port }, url, reply, facts }: Answered): Finding | undefined {
+function failed({ route, visit: { backend, addresses, port }, url, reply, facts }: Answered): Cause | undefined {
   const { status, failure, code } = reply;
   if (status !== undefined && status < 400) return undefined;
   const summary = `GET ${url} ${status ? `answers ${status}` : `fails: ${failure}`}`;
   const found = {
-    ...(status && status >= 500 ? { severity: 'fault' as const } : warning),
+    level: status && status >= 500 ? 'down' : 'will-break',
     id: 'RequestFailed',
     summary,
   } as const;
@@ -161,7 +166,7 @@ export const replyTo = (visit: Visit, facts: Facts): Reply | undefined =>
       status && `${status}${certificate && !distrust ? ', with a trusted certificate' : ''}`,
   });
 
-export function checkVisit(route: KubernetesObject, visit: Visit, facts: Facts): Finding[] {
+export function checkVisit(route: KubernetesObject, visit: Visit, facts: Facts): Cause[] {
   if (visit.backend && hasNoPods(visit.backend, facts)) return [];
   const reply = replyTo(visit, facts);
   const answered = reply && { route, visit, url: urlOf(visit), reply, facts };

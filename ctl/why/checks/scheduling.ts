@@ -19,7 +19,7 @@ const gated: Check<Pod> = (pod) => {
   if (gates.length === 0) return undefined;
   return {
     id: 'SchedulingGates',
-    severity: isQueued(pod) ? 'note' : 'fault',
+    level: isQueued(pod) ? 'note' : 'down',
     summary: `the scheduling gate ${some(gates.map(({ name }) => name))} keeps it from the scheduler`,
     next: 'check the controller that should lift the gate, or lift it yourself',
     command: patchCommand(pod, { spec: { schedulingGates: null } }),
@@ -30,7 +30,7 @@ const preempting: Check<Pod> = ({ status }) =>
   status?.nominatedNodeName
     ? {
         id: 'Starting',
-        severity: 'waiting',
+        level: 'waiting',
         summary: `it waits for pods of lower priority to leave node ${status.nominatedNodeName}`,
       }
     : undefined;
@@ -59,7 +59,7 @@ const summaryAdvice: Advice = [
 const unschedulable: Check<Pod> = (pod, walk) => {
   const condition = findCondition(pod.status?.conditions, 'PodScheduled');
   if (condition?.status !== 'False') return undefined;
-  const found = { id: 'Unschedulable', severity: 'fault', summary: 'no node can take it' } as const;
+  const found = { id: 'Unschedulable', level: 'down', summary: 'no node can take it' } as const;
   const refusals = refusalsOf(pod, walk.facts);
   if (refusals === undefined)
     return {
@@ -90,7 +90,7 @@ const unseen: Check<Pod> = (pod, { facts }) => {
   const isLate = since(metadata.creationTimestamp, facts) > podGraceMs;
   return {
     id: 'NoScheduler',
-    severity: isLate ? 'fault' : 'waiting',
+    level: isLate ? 'down' : 'waiting',
     summary: `the scheduler ${spec.schedulerName} has not looked at it${isLate ? '' : ' yet'}`,
     ...(spec.schedulerName === 'default-scheduler'
       ? isLate && { next: 'check that the cluster has a leader whose scheduler runs', command: 'balsactl status' }

@@ -10,7 +10,7 @@ import type { EndpointSlice } from '../../../daemon/apimachinery/types/discovery
 import { endpoints, endpointslices, pods, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type Finding, isFault, type Step, warning } from '../explanation.ts';
+import { type Cause, isFault, isTrouble, type Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { nearestLabels } from '../near-miss.ts';
 import { commandLikePatch, patchCommand } from '../remedies.ts';
@@ -99,12 +99,12 @@ function isOnlyReading(
   );
 }
 
-function matchesNothing(service: Service, workloads: readonly Workload[], facts: Facts): Finding {
+function matchesNothing(service: Service, workloads: readonly Workload[], facts: Facts): Cause {
   const { namespace, name = '' } = service.metadata;
   const selector = service.spec.selector ?? {};
   const found = {
     id: 'SelectorMatchesNothing',
-    severity: 'fault',
+    level: 'down',
     summary: `its selector ${labelText(selector)} matches no pod`,
   } as const;
   const others = (facts.thorough ? (facts.list(pods, { namespace }) ?? []) : []).filter(
@@ -159,20 +159,20 @@ export function checkWithoutPods(service: Service, matching: readonly Pod[], wal
   const workloads = workloadsIn(service.metadata.namespace, walk.facts);
   const meant = workloads.filter((workload) => selects(service, workload));
   if (meant.length > 0)
-    return meant.flatMap((workload): readonly Finding[] => {
+    return meant.flatMap((workload): readonly Cause[] => {
       if (workload.spec?.replicas !== 0) return walk.follow(workload);
       const line = commandFor(workload, 'balsactl scale', shortName(workload), '--replicas', '1');
       const summary = `it has no endpoints, because ${shortName(workload)} is scaled to zero`;
       // No command chooses between several workloads, such as a blue and a green one.
       const command = meant.length === 1 ? commandLikePatch(workload, line, { spec: { replicas: 1 } }) : undefined;
-      return [{ id: 'ScaledToZero', severity: 'note', summary, next: 'to serve again, raise its replicas', command }];
+      return [{ id: 'ScaledToZero', level: 'note', summary, next: 'to serve again, raise its replicas', command }];
     });
   // An operator labels its pods by their roles. With another selector, a primary's clients could reach a standby.
   const operator = operatorOf(service);
   if (operator !== undefined)
     return {
       id: 'NoEndpoints',
-      ...warning,
+      level: 'will-break',
       summary: `no running pod of ${operatorName(operator)} has the labels ${labelText(service.spec.selector)}`,
       next: 'its operator sets the selector and the labels, so change neither; unless this is intended, see why',
       command: commandFor(service, 'balsactl why', operatorName(operator)),
@@ -180,7 +180,7 @@ export function checkWithoutPods(service: Service, matching: readonly Pod[], wal
   if (matching.length === 0) return matchesNothing(service, workloads, walk.facts);
   return {
     id: 'NoEndpoints',
-    ...warning,
+    level: 'will-break',
     summary: 'all pods that it selects have ended or are being deleted',
     next: 'create the pods again, or run them in a Deployment',
   };
@@ -194,12 +194,12 @@ const declaresTargets = ({ spec }: Service, workload: Workload): boolean => {
 };
 
 /** The selector matches pods, but those of another application, or those too. `ofPorts`: the findings about its target ports. */
-export function checkSelected(service: Service, ofPorts: readonly Finding[], { facts }: Walk): Finding | undefined {
+export function checkSelected(service: Service, ofPorts: readonly Cause[], { facts }: Walk): Cause | undefined {
   const all = workloadsIn(service.metadata.namespace, facts, { quiet: true }).filter(
     ({ spec }) => spec?.replicas !== 0,
   );
   const selected = all.filter((workload) => selects(service, workload));
-  const portFails = ofPorts.some((one) => isFault(one) || one.warns);
+  const portFails = ofPorts.some(isTrouble);
   const foreign = selected.filter(
     (workload) => !isMeantFor(service, workload) && (portFails || isAnothers(workload, service, facts)),
   );
@@ -228,7 +228,7 @@ export function checkSelected(service: Service, ofPorts: readonly Finding[], { f
   const isSure = isClear || ofPorts.some(isFault) || (!portFails && !isTooWide);
   return {
     id: 'SelectorMismatch',
-    ...(isSure ? { severity: 'fault' } : warning),
+    level: isSure ? 'down' : 'will-break',
     summary: `its selector ${labelText(service.spec.selector)} ${isTooWide ? 'also ' : ''}matches the pods of ${some(strangers.map(shortName))}${isTooWide ? '' : `, not those of ${some(meant.map(shortName))}`}`,
     evidence: [
       ...meant.slice(0, 3).map((one) => `a candidate: ${describe(one, selectorFor(one))}`),
@@ -253,7 +253,7 @@ function hasEndpointsOfProgram(service: Service, facts: Facts): boolean {
 }
 
 /** A Service without a selector beside a workload of its name has most likely lost it. */
-export function checkWithoutSelector(service: Service, { facts }: Walk): Finding | undefined {
+export function checkWithoutSelector(service: Service, { facts }: Walk): Cause | undefined {
   const workloads = workloadsIn(service.metadata.namespace, facts, { quiet: true });
   // Patroni has a Service without ports or addresses, only so that the Endpoints with its settings are not deleted.
   if (!service.spec.ports?.length && !workloads.some((one) => isNamedAfter(service, one))) return undefined;
@@ -267,9 +267,10 @@ export function checkWithoutSelector(service: Service, { facts }: Walk): Finding
   if (operatorOf(service) !== undefined || hasEndpointsOfProgram(service, facts)) {
     const next =
       'a program or a person sets its endpoints, so add no selector; see why none is set, as when a database has no leader';
-    return { ...found, ...warning, next };
+    return { ...found, level: 'will-break', next };
   }
-  if (meant === undefined) return { ...found, ...warning, next: 'add a selector, or create an EndpointSlice for it' };
+  if (meant === undefined)
+    return { ...found, level: 'will-break', next: 'add a selector, or create an EndpointSlice for it' };
   const evidence = [`a candidate: ${describe(meant, selectorFor(meant))}`];
-  return { ...found, severity: 'fault', evidence, next: 'add spec.selector', command: editCommand(service) };
+  return { ...found, level: 'down', evidence, next: 'add spec.selector', command: editCommand(service) };
 }

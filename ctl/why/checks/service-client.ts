@@ -5,7 +5,7 @@ import { networkpolicies } from '../../../daemon/apimachinery/types/resources.ts
 import { hostPort } from '../../../daemon/lib/host-port.ts';
 import { connectFrom } from '../active/connect-from.ts';
 import { type Reply, requestPod } from '../active/request.ts';
-import { type Finding, type Step, warning } from '../explanation.ts';
+import type { Cause, Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { findingsOf, type Walk } from '../walk.ts';
 import { commandFor, shortName } from '../words.ts';
@@ -57,13 +57,13 @@ const statusAdvice: Readonly<Record<number, string>> = {
 export const requestAdvice = (status = 0): string =>
   `${statusAdvice[status] ?? ''}look in the pod's log for the request, whose User-Agent is balsactl-why`;
 
-function answers(endpoint: Endpoint, facts: Facts): Finding | undefined {
+function answers(endpoint: Endpoint, facts: Facts): Cause | undefined {
   const { port, pod } = endpoint;
   const scheme = schemeOf(endpoint);
   const reply = scheme === undefined ? undefined : requestEndpoint(endpoint, scheme, facts);
   if (reply === undefined || (reply.status ?? 500) < 400) return undefined;
   return {
-    ...warning,
+    level: 'will-break',
     id: 'RequestFailed',
     summary: `GET / over ${scheme} on port ${port.port} ${reply.status ? `answers ${reply.status}` : `fails: ${reply.failure}`}`,
     next: `${reply.status || reply.certificate ? '' : `if the program does not speak ${scheme}, set the port's appProtocol; otherwise `}${requestAdvice(reply.status)}`,
@@ -95,13 +95,7 @@ function dnsStep(from: Pod, walk: Walk): Step {
 }
 
 /** By name first. If only the address works, the name is to blame. */
-function connects(
-  service: Service,
-  { port }: ServicePort,
-  from: Pod,
-  hasPods: boolean,
-  walk: Walk,
-): Finding | undefined {
+function connects(service: Service, { port }: ServicePort, from: Pod, hasPods: boolean, walk: Walk): Cause | undefined {
   const failureAt = (host: string): string | null | undefined =>
     walk.facts.attempt({
       what: `a connection from ${shortName(from)} to ${hostPort(host, port)}`,
@@ -111,7 +105,7 @@ function connects(
   const name = dnsNameOf(service);
   const failure = failureAt(name);
   if (!failure) return undefined;
-  const found = { ...(walk.client ? ({ severity: 'fault' } as const) : warning), evidence: [failure] };
+  const found = { level: walk.client ? 'down' : 'will-break', evidence: [failure] } as const;
   const { clusterIP } = service.spec;
   if (clusterIP && !refusedText.test(failure) && failureAt(clusterIP) === null)
     return {
@@ -132,7 +126,7 @@ function connects(
 }
 
 /** Without `--from`, one of the Service's own pods is the client, unless policies or its DNS settings make it unlike one. */
-export function checkAsClient(service: Service, pods: readonly Pod[], walk: Walk): Finding[] {
+export function checkAsClient(service: Service, pods: readonly Pod[], walk: Walk): Cause[] {
   const { facts, client } = walk;
   const ports = service.spec.ports?.filter(({ protocol = 'TCP' }) => protocol === 'TCP') ?? [];
   const isHeadless = service.spec.clusterIP === 'None';

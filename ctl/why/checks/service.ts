@@ -2,7 +2,8 @@ import { findCondition, isPodActive } from '../../../daemon/apimachinery/conditi
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import { asNeeded, type Finding, isTrouble } from '../explanation.ts';
+import { graceMs } from '../../../daemon/health/rules/progress.ts';
+import { asNeeded, type Cause, isTrouble } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { patchCommand } from '../remedies.ts';
@@ -24,10 +25,7 @@ import {
 import { checkAsClient, type Endpoint } from './service-client.ts';
 import { checkTargetPorts } from './target-port.ts';
 
-/** How long a load balancer that says nothing may take. */
-const addressMs = 60_000;
-
-function keptLocal(service: Service, active: readonly Pod[], { client }: Walk): Finding[] {
+function keptLocal(service: Service, active: readonly Pod[], { client }: Walk): Cause[] {
   const node = client?.spec.nodeName;
   const { internalTrafficPolicy, clusterIP } = service.spec;
   const isLocal = internalTrafficPolicy === 'Local' && clusterIP !== 'None';
@@ -35,7 +33,7 @@ function keptLocal(service: Service, active: readonly Pod[], { client }: Walk): 
   const summary = `its internalTrafficPolicy is Local, and it has no pod on the client's node ${node}`;
   const next = 'run one there, or let it use the pods of all nodes';
   const command = patchCommand(service, { spec: { internalTrafficPolicy: 'Cluster' } });
-  return [{ id: 'NoEndpoints', severity: 'fault', summary, next, command }];
+  return [{ id: 'NoEndpoints', level: 'down', summary, next, command }];
 }
 
 const selected: Check<Service> = (service, walk) => {
@@ -78,7 +76,7 @@ const loadBalancer: Check<Service> = (service, { facts }) => {
   const foreign = spec.loadBalancerClass && `nothing has served its loadBalancerClass ${spec.loadBalancerClass}`;
   return {
     id: 'LoadBalancerPending',
-    severity: isRefused || since(metadata.creationTimestamp, facts) > addressMs ? 'fault' : 'waiting',
+    level: isRefused || since(metadata.creationTimestamp, facts) > graceMs.address ? 'down' : 'waiting',
     summary: 'it has no external address',
     evidence: [said?.message ?? foreign ?? 'no load balancer has answered'],
     next: isRefused
@@ -141,11 +139,11 @@ export function checkBackend(
   route: KubernetesObject,
   backend: Backend,
   { facts, follow, once }: Walk,
-): readonly Finding[] {
+): readonly Cause[] {
   const { namespace, name, port, usedFor } = backend;
   const service = facts.get(services, namespace, name);
   if (service === undefined || service?.spec.type === 'ExternalName') return [];
-  const found = { severity: 'fault', command: editCommand(route) } as const;
+  const found = { level: 'down', command: editCommand(route) } as const;
   if (service === null) {
     const summary = `its backend Service ${name} does not exist${didYouMean(name, namesOf(facts, services, namespace))}`;
     const others = inOtherNamespaces(facts, services, name);

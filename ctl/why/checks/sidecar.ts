@@ -1,5 +1,4 @@
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { warning } from '../explanation.ts';
 import type { Check } from '../walk.ts';
 import { since, some } from '../words.ts';
 import { changeTemplate } from './pod-owner.ts';
@@ -16,7 +15,7 @@ export const checkLingering: Check<Pod> = (pod, walk) => {
   const isLate = done.every(({ state }) => since(state?.terminated?.finishedAt, walk.facts) > finishingMs);
   return {
     id: 'SidecarRuns',
-    ...(isLate ? warning : { severity: 'waiting' }),
+    level: isLate ? 'will-break' : 'waiting',
     summary: `container ${some(done.map(({ name }) => name))} has finished, but the pod cannot complete while ${running} runs`,
     ...changeTemplate(pod, walk, `if ${running} is a sidecar, move it to initContainers with restartPolicy: Always`),
   };

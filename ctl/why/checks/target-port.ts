@@ -2,7 +2,8 @@ import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { ContainerPort, Pod, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import { type Finding, type Remedy, warning } from '../explanation.ts';
+import { graceMs } from '../../../daemon/health/rules/progress.ts';
+import type { Cause, Remedy } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { portOrigins } from '../implausible/ports.ts';
 import { borrowedImage } from '../implausible/program.ts';
@@ -14,8 +15,6 @@ import { isKnownReady } from './pod-node.ts';
 import { changeTemplate, topOwner } from './pod-owner.ts';
 import { isAnothers } from './selector.ts';
 
-/** A container without a readiness probe is ready at once, and may need this long to listen. */
-const listeningMs = 10_000;
 /** Pods of this many controllers are looked into. */
 const maxSamples = 3;
 
@@ -56,7 +55,7 @@ function retarget(
   return strategicPatchCommand(service, { spec: { ports: [{ port: port.port, targetPort: candidate }] } });
 }
 
-function unknownName(service: Service, port: ServicePort, pod: Pod, facts: Facts): Finding {
+function unknownName(service: Service, port: ServicePort, pod: Pod, facts: Facts): Cause {
   const declared = declaredPorts(pod, port.protocol);
   const hint = didYouMean(
     String(port.targetPort),
@@ -66,7 +65,7 @@ function unknownName(service: Service, port: ServicePort, pod: Pod, facts: Facts
   const list = declared.map(({ name, containerPort }) => (name ? `${name} (${containerPort})` : containerPort));
   return {
     id: 'TargetPort',
-    severity: 'fault',
+    level: 'down',
     summary: `port ${port.port} leads to targetPort ${port.targetPort}, but no pod has a ${port.protocol} port of that name${hint}`,
     evidence: [`${shortName(pod)} declares in its ports: ${some(list, 8) || 'no ports'}`],
     next: "correct targetPort, or the container port's name",
@@ -75,19 +74,19 @@ function unknownName(service: Service, port: ServicePort, pod: Pod, facts: Facts
 }
 
 /** Declaring a port is optional and proves nothing: only a look into the pod can show a fault. */
-function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk): Finding | undefined {
+function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk): Cause | undefined {
   const { facts } = walk;
   const { protocol = 'TCP' } = port;
   const target = targetPortIn(pod, port);
   if (target === undefined || protocol === 'SCTP') return undefined;
   const declared = declaredPorts(pod, protocol).map(({ containerPort }) => containerPort);
   const isYoung = pod.status?.containerStatuses?.some(
-    ({ state }) => since(state?.running?.startedAt, facts) < listeningMs,
+    ({ state }) => since(state?.running?.startedAt, facts) < graceMs.listening,
   );
   const leads = `port ${port.port} leads to targetPort ${target}${protocol === 'TCP' ? '' : `/${protocol}`}`;
   const found = {
     id: 'TargetPort',
-    severity: isYoung ? 'waiting' : 'fault',
+    level: isYoung ? 'waiting' : 'down',
     summary: `${leads}, where nothing listens${isYoung ? ' yet' : ''}`,
     next: 'set targetPort to the port that the program listens on',
   } as const;
@@ -148,7 +147,7 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
   const doubt = isDeclared ? 'which refuses connections on the loopback address' : 'which the pods do not declare';
   return {
     ...found,
-    ...warning,
+    level: 'will-break',
     summary: `${leads}, ${doubt}`,
     evidence,
     next: `if nothing listens there, ${found.next}`,
@@ -156,7 +155,7 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
   };
 }
 
-export function checkTargetPorts(service: Service, pods: readonly Pod[], walk: Walk): Finding[] {
+export function checkTargetPorts(service: Service, pods: readonly Pod[], walk: Walk): Cause[] {
   // Clients of a headless Service connect to whatever port they like.
   if (service.spec.clusterIP === 'None') return [];
   const ready = pods.filter((pod) => isKnownReady(pod, walk.facts));

@@ -13,7 +13,7 @@ import {
   provisionedBy,
 } from '../../../daemon/apimachinery/volume-match.ts';
 import { checkMissingVolume, checkReplication } from '../../losses/volume-findings.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { patchCommand } from '../remedies.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
@@ -43,10 +43,10 @@ function misfit(volume: PersistentVolume, claim: Claim): string | undefined {
 const misfitInAnyClass = (volume: PersistentVolume, claim: Claim): string | undefined =>
   misfit(volume, { ...claim, spec: { ...claim.spec, storageClassName: classOf(volume) } });
 
-function retained(volume: PersistentVolume, { metadata: { namespace, name } }: Claim): Finding {
+function retained(volume: PersistentVolume, { metadata: { namespace, name } }: Claim): Cause {
   const found = {
     id: 'VolumeReleased',
-    severity: 'fault',
+    level: 'down',
     summary: `PersistentVolume ${volume.metadata.name} fits it, but its claimRef still names the deleted claim ${holderOf(volume)}`,
   } as const;
   // Any user can write a claim that fits, or names, another namespace's volume.
@@ -83,7 +83,7 @@ export const checkCandidates: Check<Claim> = (claim, { facts }) => {
   const { accessModes, resources } = claim.spec;
   return {
     id: 'ClaimUnbound',
-    severity: 'fault',
+    level: 'down',
     summary: 'every PersistentVolume that it could use is taken or does not fit',
     evidence: [
       `it wants ${resources?.requests?.['storage']}, ${accessModes}, class "${classOf(claim)}"`,
@@ -125,7 +125,7 @@ export const checkUnusedVolume: Check<Claim> = (claim, { facts }) => {
   const classes = `the claim has the storageClassName "${classOf(claim)}", and ${name} has "${classOf(meant)}"`;
   const release = meant.spec.claimRef?.uid ? `remove the earlier claim's uid from its claimRef, and ` : '';
   return {
-    ...warning,
+    level: 'will-break',
     id: 'VolumeUnused',
     summary: `it got a new, empty volume, while PersistentVolume ${name} stays unused`,
     evidence: [classOf(meant) === classOf(claim) ? '' : classes, misfitInAnyClass(meant, claim) ?? ''],
@@ -140,13 +140,13 @@ const checkReleased: Check<PersistentVolume> = (volume) => {
   if (volume.spec.persistentVolumeReclaimPolicy !== 'Retain')
     return {
       ...found,
-      severity: phase === 'Failed' || message ? 'fault' : 'waiting',
+      level: phase === 'Failed' || message ? 'down' : 'waiting',
       summary: `its claim ${holderOf(volume)} is gone, and its storage has not been reclaimed`,
       next: 'bring back its node or its provisioner; or remove the data yourself, and delete the PersistentVolume',
     };
   return {
     ...found,
-    severity: 'note',
+    level: 'note',
     summary: `its claimRef names the deleted claim ${holderOf(volume)}, so no claim can bind it`,
     next: 'to give its data to a new claim of that name, remove the old uid',
     command: patchCommand(volume, { spec: { claimRef: { uid: null, resourceVersion: null } } }),

@@ -9,7 +9,7 @@ import { isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { stepForReason } from '../advice.ts';
-import { type Finding, warning } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { count, lastEdited } from '../words.ts';
@@ -103,7 +103,7 @@ export function openWarnings(object: KubernetesObject, facts: Facts): Event[] {
 }
 
 /** The warnings that `found` does not quote already. */
-export function checkWarnings(object: KubernetesObject, found: readonly Finding[], facts: Facts): Finding[] {
+export function checkWarnings(object: KubernetesObject, found: readonly Cause[], facts: Facts): Cause[] {
   return openWarnings(object, facts)
     .filter(({ message }) => !message || !found.some(({ evidence }) => evidence?.includes(message)))
     .map((event) => {
@@ -113,8 +113,8 @@ export function checkWarnings(object: KubernetesObject, found: readonly Finding[
       const agoMs = Math.max(0, facts.now - lastSeen(event));
       const keepsFailing =
         reason === 'ReconcileFailed' && times > 2 && agoMs < retryMs && lastSeen(event) >= lastEdited(object);
-      const finding: Finding = {
-        ...(keepsFailing ? { severity: 'fault' } : warning),
+      const finding: Cause = {
+        level: keepsFailing ? 'down' : 'will-break',
         id: 'WarningEvent',
         summary: `${source} reports the warning ${reason}`,
         evidence: [message, `${count(times, 'time')}, last ${humanDuration(agoMs)} ago`],

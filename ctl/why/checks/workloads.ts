@@ -7,9 +7,10 @@ import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../../da
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { deployments, pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
+import { graceMs } from '../../../daemon/health/rules/progress.ts';
 import { countsOf, hasAllReplicas, isWorkload, troubleOf } from '../../../daemon/health/rules/workloads.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
-import { type Finding, isFault, isRemark, type Step } from '../explanation.ts';
+import { type Cause, isFault, isMild, isRemark, type Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { commandLikePatch } from '../remedies.ts';
 import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
@@ -22,9 +23,6 @@ import { followPods } from './pod.ts';
 import { isKnownReady, troubledNodes } from './pod-node.ts';
 import { checkServiceName } from './silent-references.ts';
 import { isRecent } from './warning-events.ts';
-
-/** As a Deployment's default progressDeadlineSeconds. */
-const progressMs = 600_000;
 
 type Workload = Deployment | ReplicaSet | StatefulSet | DaemonSet;
 
@@ -89,7 +87,7 @@ const throttled: Check<Workload> = (workload, walk) => {
   return (
     event && {
       id: 'PodFailed',
-      severity: 'fault',
+      level: 'down',
       summary: 'its new pods fail or are deleted right after they are created',
       evidence: [event.message ?? ''],
       next: "correct its template, or whatever rejects or deletes the pods, such as a node's taint",
@@ -113,7 +111,7 @@ const paused: Check<Deployment> = (deployment, walk) => {
   const holdsChanges = wanted > 0 && (current === undefined || updatedReplicas < replicas);
   return {
     id: 'RolloutPaused',
-    severity: holdsChanges && ready === 0 ? 'fault' : 'note',
+    level: holdsChanges && ready === 0 ? 'down' : 'note',
     summary: `its rollout is paused, so ${holdsChanges ? 'its current template is not rolled out' : 'changes will not be rolled out'}`,
     next: 'resume it',
     command: commandLikePatch(deployment, commandFor(deployment, 'balsactl rollout resume', shortName(deployment)), {
@@ -127,7 +125,7 @@ const noEligibleNode: Check<DaemonSet> = (set) => {
   const selector = labelText(set.spec?.template.spec?.nodeSelector);
   return {
     id: 'NoEligibleNode',
-    severity: 'note',
+    level: 'note',
     summary: `no node matches its ${selector ? `nodeSelector ${selector}` : 'node affinity'} and tolerations`,
     next: 'if it should run, label a node or correct the template',
     command: editCommand(set),
@@ -151,7 +149,7 @@ function rollBack(deployment: Deployment, serving: readonly ReplicaSet[]): Step 
 }
 
 /** A rollout that makes no progress is a cause only where none below it was found; otherwise it offers the way back. */
-function stuck(deployment: Deployment, found: readonly Finding[], walk: Walk): Finding[] {
+function stuck(deployment: Deployment, found: readonly Cause[], walk: Walk): Cause[] {
   const isOverdue = rolloutProgress(deployment).failed;
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = deployment.status ?? {};
   const hasFault = found.some(isFault);
@@ -163,13 +161,13 @@ function stuck(deployment: Deployment, found: readonly Finding[], walk: Walk): F
   if (hasFault && !current.flatMap(walk.follow).some(isFault)) return [];
   const serving = sets.filter((set) => !current.includes(set) && set.status?.availableReplicas);
   const { next = 'if its pods only start slowly, raise progressDeadlineSeconds', command }: Step =
-    rollBack(deployment, serving) ?? found.find((one) => one.severity === 'waiting' && one.next) ?? {};
+    rollBack(deployment, serving) ?? found.find((one) => one.level === 'waiting' && one.next) ?? {};
   const summary = isOverdue
     ? `its rollout has made no progress for over ${deployment.spec.progressDeadlineSeconds}s`
     : 'its rollout is not complete: pods of an earlier revision still run';
   const ofPods = hasFault ? [] : found.filter((one) => !isRemark(one));
   const evidence = ofPods.flatMap((one) => [`a pod: ${one.summary}`, ...(one.evidence ?? [])]);
-  return [{ id: 'RolloutStuck', severity: hasFault ? 'note' : 'fault', summary, evidence, next, command }];
+  return [{ id: 'RolloutStuck', level: hasFault ? 'note' : 'down', summary, evidence, next, command }];
 }
 
 function isRolledOut(workload: Workload): boolean {
@@ -182,9 +180,9 @@ function isRolledOut(workload: Workload): boolean {
 }
 
 /** A rollout that no pod holds up is in progress, but not for ever. A Deployment has a deadline of its own. */
-function rollingOut(workload: Workload, walk: Walk): Finding {
+function rollingOut(workload: Workload, walk: Walk): Cause {
   const { minReadySeconds = 0 } = workload.spec ?? {};
-  const found = { id: 'RolloutStuck', severity: 'fault' } as const;
+  const found = { id: 'RolloutStuck', level: 'down' } as const;
   if (minReadySeconds >= 1_000 && workload.kind !== 'ReplicaSet') {
     const summary = `its minReadySeconds of ${minReadySeconds} makes each new pod wait ${humanDuration(minReadySeconds * 1000)}`;
     return { ...found, summary, next: 'if milliseconds were meant, lower it', command: editCommand(workload) };
@@ -193,8 +191,8 @@ function rollingOut(workload: Workload, walk: Walk): Finding {
     ({ status }) => status?.conditions?.map((one) => Date.parse(one.lastTransitionTime ?? '') || 0) ?? [],
   );
   const stillMs = walk.facts.now - Math.max(lastEdited(workload) || walk.facts.now, ...moves) - minReadySeconds * 1000;
-  if (stillMs < progressMs || !/^(StatefulSet|DaemonSet)$/.test(workload.kind ?? ''))
-    return { id: 'RollingOut', severity: 'waiting', summary: 'its pods are being created or replaced' };
+  if (stillMs < graceMs.rollout || !/^(StatefulSet|DaemonSet)$/.test(workload.kind ?? ''))
+    return { id: 'RollingOut', level: 'waiting', summary: 'its pods are being created or replaced' };
   return {
     ...found,
     summary: `its rollout has made no progress for ${humanDuration(stillMs)}, and no pod shows why`,
@@ -210,23 +208,22 @@ const withProgress =
   (workload, walk) => {
     const found = findingsOf(check(workload, walk));
     // A DaemonSet lacks the pod of a node that is off on purpose.
-    if (isRolledOut(workload) || found.some(({ id, severity }) => severity !== 'note' || id === 'NodeNotReady'))
-      return found;
+    if (isRolledOut(workload) || found.some((one) => !isMild(one) || one.id === 'NodeNotReady')) return found;
     // Without a look at the pods, a rollout cannot be told from a fault.
     if (ownedPods(workload, walk) === undefined) return found;
     return [...found, rollingOut(workload, walk)];
   };
 
 /** A workload that is unhealthy for `balsactl status` is so here too, even if nothing that was `found` says why. */
-export function checkHealth(object: KubernetesObject, found: readonly Finding[], walk: Walk): Finding[] {
-  const isSaid = found.some(({ id, severity, warns }) => id !== 'RollingOut' && (warns || severity !== 'note'));
+export function checkHealth(object: KubernetesObject, found: readonly Cause[], walk: Walk): Cause[] {
+  const isSaid = found.some(({ id, level }) => id !== 'RollingOut' && level !== 'note');
   if (isSaid || !isWorkload(object) || walk.facts.isSupposed) return [];
   const list = object.kind === 'Deployment' ? ownedSets : ownedPods;
   const owned = walk.facts.quietly(() => list(object as Workload, walk));
   const summary = owned && troubleOf(object, owned, walk.facts.now)?.message;
   const command = commandFor(object, 'balsactl describe', shortName(object));
   const next = 'check that the controllers run, and read its events';
-  return summary ? [{ id: 'CreateFailed', severity: 'fault', summary, next, command }] : [];
+  return summary ? [{ id: 'CreateFailed', level: 'down', summary, next, command }] : [];
 }
 
 export const checkReplicaSet = withProgress(allOf<ReplicaSet>(setCannotCreate, checkPods, throttled));

@@ -1,6 +1,7 @@
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { type CauseId, type Finding, warning } from '../explanation.ts';
+import type { Level } from '../../../daemon/health/finding.ts';
+import type { Cause, CauseId } from '../explanation.ts';
 import type { Setting } from '../settings/settings.ts';
 import type { Suspicion, Walk } from '../walk.ts';
 
@@ -41,13 +42,10 @@ export type Inspection = (inspected: Inspected) => Doubts;
 
 export const logged = (line: string | undefined): string | undefined => line && `it logged: ${line}`;
 
-function severityOf(
-  { weight }: Doubt,
-  suspicion: Suspicion | undefined,
-): Pick<Finding, 'severity' | 'warns'> | undefined {
-  if (weight === 'remarkable') return { severity: 'note' };
-  if (weight === 'proven' || (suspicion === 'fault' && weight !== 'possible')) return { severity: 'fault' };
-  return weight === 'odd' || (weight === 'likely' && suspicion) ? warning : undefined;
+function levelOf({ weight }: Doubt, suspicion: Suspicion | undefined): Level | undefined {
+  if (weight === 'remarkable') return 'note';
+  if (weight === 'proven' || (suspicion === 'down' && weight !== 'possible')) return 'down';
+  return weight === 'odd' || (weight === 'likely' && suspicion) ? 'will-break' : undefined;
 }
 
 const maxCandidates = 6;
@@ -56,17 +54,15 @@ const maxCandidates = 6;
 export function findingsFor(
   doubts: readonly Doubt[],
   suspicion: Suspicion | undefined,
-  stepFor: (doubt: Doubt) => Pick<Finding, 'next' | 'command'>,
-): Finding[] {
-  const findings = doubts.flatMap((doubt): Finding[] => {
+  stepFor: (doubt: Doubt) => Pick<Cause, 'next' | 'command'>,
+): Cause[] {
+  const findings = doubts.flatMap((doubt): Cause[] => {
     const { id = 'Implausible', summary, evidence = [] } = doubt;
-    const severity = severityOf(doubt, suspicion);
-    return severity
-      ? [{ id, ...severity, summary, evidence: evidence.flatMap((line) => line ?? []), ...stepFor(doubt) }]
-      : [];
+    const level = levelOf(doubt, suspicion);
+    return level ? [{ id, level, summary, evidence: evidence.flatMap((line) => line ?? []), ...stepFor(doubt) }] : [];
   });
   const candidates = [...new Set(doubts.filter(({ weight }) => weight === 'possible').map(({ summary }) => summary))];
   if (suspicion === undefined || candidates.length === 0) return findings;
   const summary = 'these settings may have a part in the failure';
-  return [...findings, { id: 'Candidates', severity: 'note', summary, evidence: candidates.slice(0, maxCandidates) }];
+  return [...findings, { id: 'Candidates', level: 'note', summary, evidence: candidates.slice(0, maxCandidates) }];
 }

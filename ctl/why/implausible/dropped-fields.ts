@@ -5,7 +5,7 @@ import { equalJson, isObject } from '../../../daemon/apimachinery/json-value.ts'
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import type { Finding } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { manifestInRelease } from '../helm-releases.ts';
 import type { Walk } from '../walk.ts';
@@ -70,5 +70,5 @@ function droppedFields(object: KubernetesObject, facts: Facts): Doubt[] {
   }));
 }
 
-export const checkDroppedFields = (object: KubernetesObject, { facts, suspicion }: Walk): Finding[] =>
+export const checkDroppedFields = (object: KubernetesObject, { facts, suspicion }: Walk): Cause[] =>
   findingsFor(droppedFields(object, facts), suspicion, ({ next }) => ({ next }));

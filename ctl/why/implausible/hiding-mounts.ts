@@ -19,7 +19,7 @@ function outputOf(command: string[], what: string, { pod, container, walk }: Ins
 /** Unlike Docker, Kubernetes does not fill a new volume from the image, so a web server then answers 403 or 404. */
 export const emptyWebRoot: Inspection = (inspected) =>
   (inspected.container.volumeMounts ?? []).flatMap(({ name, mountPath }): Doubts => {
-    if (inspected.suspicion !== 'warning' || !/^(\/.*)?\/(www|html|htdocs|public|webapps)\/?$/.test(mountPath))
+    if (inspected.suspicion !== 'will-break' || !/^(\/.*)?\/(www|html|htdocs|public|webapps)\/?$/.test(mountPath))
       return [];
     if (!/^\.\n\.\.\n(lost\+found\n)?$/.test(outputOf(['ls', '-a', mountPath], mountPath, inspected) ?? '')) return [];
     const summary = `volume ${name} is empty, and hides any files that the image has in ${mountPath}`;

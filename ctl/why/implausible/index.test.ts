@@ -79,25 +79,17 @@ function said(line, status, spec, held = {}) {
   const pods = [web, podWith('db', ready, env({ POSTGRES_PASSWORD: { key: 'password' } }))];
   const facts = thoroughFacts({ ...around, pods, ...held }, { logTail: (one) => (one === web ? [line] : []) });
   return ranked(walkFrom(web, checkObject, facts))
-    .map(({ id, severity, warns, summary, next, evidence }) =>
-      [
-        `${warns ? 'warning' : id === 'MissingService' && severity === 'note' ? 'remark' : severity}: ${summary}`,
-        next,
-        ...evidence,
-      ].join(' | '),
+    .map(({ id, level, summary, next, evidence }) =>
+      [`${id === 'MissingService' && level === 'note' ? 'remark' : level}: ${summary}`, next, ...evidence].join(' | '),
     )
     .join('\n');
 }
 
-const onlyTheCrash = /^fault: container main keeps crashing[^\n]*$/;
+const onlyTheCrash = /^down: container main keeps crashing[^\n]*$/;
 
 const failing: [line: string, spec: object, expected: RegExp, held?: object][] = [
-  [
-    'You must specify POSTGRES_PASSWORD to a non-empty value',
-    {},
-    /^fault: .*variable POSTGRES_PASSWORD, which the env/,
-  ],
-  ['DB_NAME: parameter not set', env({ DB_NAEM: 'x' }), /^fault: .*rename DB_NAEM to DB_NAME/],
+  ['You must specify POSTGRES_PASSWORD to a non-empty value', {}, /^down: .*variable POSTGRES_PASSWORD, which the env/],
+  ['DB_NAME: parameter not set', env({ DB_NAEM: 'x' }), /^down: .*rename DB_NAEM to DB_NAME/],
   ['LOG_LEVEL is required', {}, /ConfigMap other has that key, but no envFrom/],
   [
     'API_KEY is required',
@@ -110,7 +102,7 @@ const failing: [line: string, spec: object, expected: RegExp, held?: object][] =
   [
     'login failed',
     env({ DB_PASSWORD: { key: 'username' } }),
-    /^fault: variable DB_PASSWORD has the secretKeyRef key username/,
+    /^down: variable DB_PASSWORD has the secretKeyRef key username/,
   ],
   [
     'login failed',
@@ -118,40 +110,40 @@ const failing: [line: string, spec: object, expected: RegExp, held?: object][] =
     /^(?!.*(guess|swordfish)).*\nnote: .*DB_PASSWORD differs from variable POSTGRES_PASSWORD/,
   ],
   ['bad mode "fsat"', env({ MODE: 'fsat' }), /\nnote: .*mentions fsat, from variable MODE/],
-  ['oops', env({ API_URL: 'http://empty/v1' }), /^fault: its selector app=none matches no pod/],
+  ['oops', env({ API_URL: 'http://empty/v1' }), /^down: its selector app=none matches no pod/],
   [
     'bad --db-password',
     { container: { args: ['--requirepass', 'hunter3', '--db-password=hunter3'] } },
     /^(?!.*hunter3).*db-password=\(hidden\)/s,
   ],
-  ['oops', env({ DB_PORT: 'my-db' }), /^fault: variable DB_PORT is my-db, which is not a port/],
+  ['oops', env({ DB_PORT: 'my-db' }), /^down: variable DB_PORT is my-db, which is not a port/],
   [
     'oops',
     { ...env({ DB_HOST: 'pg:5432' }), others: [{ name: 'pg' }] },
-    /^fault: its variable DB_HOST names the host pg.*localhost/,
+    /^down: its variable DB_HOST names the host pg.*localhost/,
   ],
-  ['cannot resolve swordfish', env({ DB_HOST: { key: 'password' } }), /^fault: (?!.*swordfish).*names a host/],
-  ['cannot open /etc/app/ap.conf', files(), /^fault: .*has no file ap.conf; it has app.conf/],
-  ["Cannot find module '/etc/app/main.js'", files(), /^fault: .*hides all that the image has in \/etc\/app/],
-  ['cannot open /etc/app/db.conf', files(), /^fault: .*configMap files.*ConfigMap other has the key db.conf/],
-  ['cannot open /etc/app/app.conf', files({ mountPath: '/etc/ap' }), /^fault: .*has the mountPath \/etc\/ap /],
+  ['cannot resolve swordfish', env({ DB_HOST: { key: 'password' } }), /^down: (?!.*swordfish).*names a host/],
+  ['cannot open /etc/app/ap.conf', files(), /^down: .*has no file ap.conf; it has app.conf/],
+  ["Cannot find module '/etc/app/main.js'", files(), /^down: .*hides all that the image has in \/etc\/app/],
+  ['cannot open /etc/app/db.conf', files(), /^down: .*configMap files.*ConfigMap other has the key db.conf/],
+  ['cannot open /etc/app/app.conf', files({ mountPath: '/etc/ap' }), /^down: .*has the mountPath \/etc\/ap /],
   [
     'cannot open /etc/app/app.conf',
     files({ mountPath: '/data' }),
-    /^fault: .*has that file, but has the mountPath \/data/,
+    /^down: .*has that file, but has the mountPath \/data/,
   ],
-  ['cannot open /etc/app/app.conf', files(null), /^fault: .*is not in the volumeMounts of container main/],
-  ['oops', { container: { args: ['--name=$(NAME)'] } }, /^fault: \$\(NAME\) in its args is not replaced/],
-  ['oops', env({ URL: 'x/$(NAME)', NAME: 'y' }), /^fault: .*NAME comes after it in env/],
+  ['cannot open /etc/app/app.conf', files(null), /^down: .*is not in the volumeMounts of container main/],
+  ['oops', { container: { args: ['--name=$(NAME)'] } }, /^down: \$\(NAME\) in its args is not replaced/],
+  ['oops', env({ URL: 'x/$(NAME)', NAME: 'y' }), /^down: .*NAME comes after it in env/],
   [
     '--listen-port is required',
     { container: { args: ['--listen-prot=80'] } },
-    /^fault: .*mentions listen-port.*--listen-prot=80/,
+    /^down: .*mentions listen-port.*--listen-prot=80/,
   ],
   ['unknown directive in /etc/app/app.conf:1', files(), /\nnote: .*mentions file .*key app.conf of ConfigMap files/],
-  ['bind() to 0.0.0.0:80 failed (13: Permission denied)', {}, /^fault: .*port below 1024/],
-  ['oops', files({ mountPath: '/etc/app.conf' }), /^fault: .*has no subPath/],
-  ['permission denied', files({}, { defaultMode: 400 }), /^fault: .*defaultMode 400 in decimal, which is 0620/],
+  ['bind() to 0.0.0.0:80 failed (13: Permission denied)', {}, /^down: .*port below 1024/],
+  ['oops', files({ mountPath: '/etc/app.conf' }), /^down: .*has no subPath/],
+  ['permission denied', files({}, { defaultMode: 400 }), /^down: .*defaultMode 400 in decimal, which is 0620/],
   [
     'oops',
     { container: { resources: { limits: { memory: '512m' } } } },
@@ -160,59 +152,59 @@ const failing: [line: string, spec: object, expected: RegExp, held?: object][] =
   [
     refused,
     account,
-    /^fault: the roleRef .* names Role raeder.*did you mean reader/,
+    /^down: the roleRef .* names Role raeder.*did you mean reader/,
     { rolebindings: [binding('robot', 'raeder')], roles: [role()] },
   ],
   [
     refused,
     account,
-    /^fault: .*no RoleBinding.*subjects ServiceAccount other/,
+    /^down: .*no RoleBinding.*subjects ServiceAccount other/,
     { rolebindings: [binding('other', 'reader')], roles: [role()] },
   ],
   [
     refused,
     account,
-    /^fault: .*has b\/robot in its subjects/,
+    /^down: .*has b\/robot in its subjects/,
     { rolebindings: [], serviceaccounts: [], clusterrolebindings: [binding('robot', 'reader', 'b')] },
   ],
   [
     'cannot create dir appendonlydir: Permission denied',
     { ...files(), volumes: [{ name: 'conf', hostPath: { path: '/srv' } }] },
-    /^fault: .*is the hostPath \/srv/,
+    /^down: .*is the hostPath \/srv/,
   ],
   [
     'WRONGPASS',
     env({ DB_HOST: 'my-db', DB_PASSWORD: { key: 'password' } }),
-    /^fault: .*key password of Secret login was written.*has run since before/,
+    /^down: .*key password of Secret login was written.*has run since before/,
     { secrets: [rewritten] },
   ],
   [
     refused,
     account,
-    /^fault: .*has lsit in its verbs/,
+    /^down: .*has lsit in its verbs/,
     { rolebindings: [binding('robot', 'reader')], roles: [role({ verbs: ['lsit'] })] },
   ],
   [
     refused,
     account,
-    /^fault: .*deployments, which are in "apps"/,
+    /^down: .*deployments, which are in "apps"/,
     { rolebindings: [binding('robot', 'reader')], roles: [role({ resources: ['deployments'] })] },
   ],
 ];
 
 const working: [spec: object, expected: RegExp][] = [
   [env({ DB_HOST: 'my-db', DB_PORT: '5432', CACHE_BACKEND: 'redis', SMTP_HOST: 'mail.example.com' }), /^$/],
-  [env({ DB_HOST: 'my-bd' }), /^fault: its variable DB_HOST names the host my-bd.*did you mean my-db/],
+  [env({ DB_HOST: 'my-bd' }), /^down: its variable DB_HOST names the host my-bd.*did you mean my-db/],
   [
     env({ DB_HOST: 'my-db.a.svc.cluster.local', DB_PORT: '5423' }),
-    /^fault: .*on port 5423, by variable DB_PORT, but Service my-db has the port 5432/,
+    /^down: .*on port 5423, by variable DB_PORT, but Service my-db has the port 5432/,
   ],
   [env({ DB_HOST: 'my-db.a.scv.cluster.local' }), /did you mean my-db.a.svc.cluster.local/],
-  [env({ DB_HOST: 'db.my-db' }), /^fault: .*pod\/db has no serviceName/],
+  [env({ DB_HOST: 'db.my-db' }), /^down: .*pod\/db has no serviceName/],
   [env({ SITE_URL: 'https://mydb.a' }), /^remark: /],
   [env({ JAEGER_HOST: 'jaeger' }), /^remark: .*has no Service jaeger/],
   [env({ REDIS_URL: 'redis://:$(PASSWORD)@$(HOST)', POSTGRESQL_LOG_HOSTNAME: 'false' }), /^$/],
-  [env({ API_URL: 'http://empty/v1' }), /^warning: its selector app=none matches no pod/],
+  [env({ API_URL: 'http://empty/v1' }), /^will-break: its selector app=none matches no pod/],
   [files({}, {}, { args: ['--config=/etc/app/app.conf', '--pid=/etc/app/pid', '/etc/ap/x'] }), /^$/],
   [{ container: { resources: { requests: { memory: '512m' } } } }, /^$/],
 ];

@@ -6,7 +6,7 @@ import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.
 import { checkDependencies } from '../checks/dependencies.ts';
 import { changeTemplate } from '../checks/pod-owner.ts';
 import { checkReferences } from '../checks/pod-references.ts';
-import { type Finding, isFault, isSymptom, isTrouble, type Step, warning } from '../explanation.ts';
+import { asWarning, type Cause, isFault, isSymptom, isTrouble, type Step } from '../explanation.ts';
 import { complaintsOf, shapeOf } from '../settings/log-errors.ts';
 import { settingsOf } from '../settings/settings.ts';
 import { type Check, findingsOf, type Suspicion, type Walk } from '../walk.ts';
@@ -45,7 +45,7 @@ function startedContainers(pod: Pod): Container[] {
   });
 }
 
-function inspect(pod: Pod, containers: readonly Container[], suspicion: Suspicion | undefined, walk: Walk): Finding[] {
+function inspect(pod: Pod, containers: readonly Container[], suspicion: Suspicion | undefined, walk: Walk): Cause[] {
   const stepFor = ({ next, object }: Doubt): Step =>
     object === undefined
       ? changeTemplate(pod, walk, next)
@@ -71,9 +71,9 @@ function inspect(pod: Pod, containers: readonly Container[], suspicion: Suspicio
 }
 
 /** An init container that waits is no cause of its own beside what it waits for, and may wait for as long as that is starting. */
-function afterDependencies(starting: Finding, others: readonly Finding[]): Finding {
-  if (others.some(isFault)) return { id: 'InitWaits', severity: 'note', summary: starting.summary };
-  return others.some(({ severity }) => severity === 'waiting') ? { ...starting, severity: 'waiting' } : starting;
+function afterDependencies(starting: Cause, others: readonly Cause[]): Cause {
+  if (others.some(isFault)) return { id: 'InitWaits', level: 'note', summary: starting.summary };
+  return others.some(({ level }) => level === 'waiting') ? { ...starting, level: 'waiting' } : starting;
 }
 
 /** Adds to the findings of `check`. A pod that fails in a way that `check` cannot explain is looked at more closely. */
@@ -85,21 +85,21 @@ export const withPlausibility =
       return found;
     // In a supposed cluster, only the spec counts.
     const fails = !walk.facts.isSupposed && found.some((one) => !('path' in one) && isFault(one) && isSymptom(one));
-    const ofLog = found.some(({ id }) => id === 'LoggedError') ? 'warning' : undefined;
-    const suspicion = fails ? 'fault' : (walk.suspicion ?? ofLog);
+    const ofLog = found.some(({ id }) => id === 'LoggedError') ? 'will-break' : undefined;
+    const suspicion = fails ? 'down' : (walk.suspicion ?? ofLog);
     const more = walk.facts.optionally(() => inspect(pod, startedContainers(pod), suspicion, walk));
     const quoted = more.filter(isTrouble).flatMap(({ evidence = [] }) => evidence.map(shapeOf));
     const waitsInInit =
       pod.status?.phase === 'Pending' && pod.status.initContainerStatuses?.some(({ state }) => state?.running);
-    const weighed = found.map((one): Finding => {
+    const weighed = found.map((one): Cause => {
       if (one.id === 'Starting' && waitsInInit) return afterDependencies(one, more);
       if (one.fromLog && quoted.includes(shapeOf(logged(one.fromLog.line.trim()) ?? '')))
         return one.fromLog.unexplained;
       // A subPath that mounts an empty directory is harmless only while the container works.
-      return fails && one.id === 'MissingKey' ? { ...one, severity: 'fault', warns: undefined } : one;
+      return fails && one.id === 'MissingKey' ? { ...one, level: 'down' } : one;
     });
     // The kubelet has said the same of a container that cannot start, and a cause says more than the error that it leads to.
-    const isSaid = (one: Finding): boolean =>
+    const isSaid = (one: Cause): boolean =>
       (one.id === 'MissingKey' && !isFault(one) && found.some(({ id }) => id === 'CannotStart')) ||
       (one.id === 'LoggedError' && !one.isExplained && more.some(isTrouble));
     return [...more, ...weighed.filter((one) => !isSaid(one))];
@@ -117,5 +117,5 @@ export const checkNextRun: Check<CronJob> = (cronJob, walk) => {
   return walk.facts
     .optionally(() => [...checkReferences(pod, walk), ...inspect(pod, containers, undefined, walk)])
     .filter(isTrouble)
-    .map((finding) => ({ ...finding, ...warning }));
+    .map(asWarning);
 };

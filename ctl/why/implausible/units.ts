@@ -6,7 +6,7 @@ import type {
   PodSpec,
   ResourceRequirements,
 } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { CauseId, Finding } from '../explanation.ts';
+import type { Cause, CauseId } from '../explanation.ts';
 
 interface Slip {
   /** Matches the field's path. */
@@ -93,7 +93,7 @@ function amountsIn(object: KubernetesObject): [field: string, text: string][] {
   ];
 }
 
-export function withOddUnits<T extends Finding>(finding: T, object: KubernetesObject): T {
+export function withOddUnits<T extends Cause>(finding: T, object: KubernetesObject): T {
   const fitting = slips.filter(({ leadsTo }) => leadsTo.includes(finding.id));
   if (fitting.length === 0 || 'path' in finding) return finding;
   const lines = amountsIn(object).flatMap(([field, text]) => {

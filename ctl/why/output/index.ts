@@ -1,6 +1,6 @@
 /** Explains a container's errors by its spec and by the objects around it. */
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { Finding } from '../explanation.ts';
+import type { Cause } from '../explanation.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { maxLineLength, repeatedLines, searchedLines } from '../settings/log-errors.ts';
 import type { Walk } from '../walk.ts';
@@ -16,12 +16,12 @@ export const lastingRules = [forbidden, unresolved];
 
 /** `finding` with the reason and the next step for the last line that a rule explains, or else `finding` itself. */
 export function explainOutput(
-  finding: Finding,
+  finding: Cause,
   { pod, spec: container }: LogSource,
   output: readonly string[] | undefined,
   walk: Walk,
   rules = allRules,
-): Finding {
+): Cause {
   const lines = withoutSecretValues({ ...finding, evidence: output ?? [] }, pod, walk.facts).evidence ?? [];
   const shown = withoutSecretValues(finding, pod, walk.facts).evidence ?? [];
   for (const line of lines.toReversed())
@@ -44,12 +44,12 @@ export function explainOutput(
 }
 
 /** As `explainOutput`, for a running container. Most errors count only while it repeats them, or while requests fail. */
-export function explainRunning(finding: Finding, source: LogSource, walk: Walk): Finding {
+export function explainRunning(finding: Cause, source: LogSource, walk: Walk): Cause {
   const { pod, spec } = source;
   const explained = explainOutput(finding, source, repeatedLines(pod, spec, walk.facts), walk);
   if (explained !== finding) return explained;
   // The other range makes a second walk read again, and see what the first walk's requests have caused.
-  const range = { tailLines: searchedLines, sinceSeconds: walk.suspicion === 'fault' ? 90 : 120 };
+  const range = { tailLines: searchedLines, sinceSeconds: walk.suspicion === 'down' ? 90 : 120 };
   const recent = walk.facts.logTail(pod, spec.name, false, range);
-  return explainOutput(finding, source, recent, walk, walk.suspicion === 'fault' ? allRules : lastingRules);
+  return explainOutput(finding, source, recent, walk, walk.suspicion === 'down' ? allRules : lastingRules);
 }

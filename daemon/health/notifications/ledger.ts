@@ -1,15 +1,8 @@
 // Decides which problems to announce, and which to call off. It does no I/O.
 import { inTurns } from '../../lib/in-turns.ts';
 import { own } from '../../lib/own-keys.ts';
-import {
-  type Level,
-  lostNodeKind,
-  nextText,
-  type Observation,
-  type Problem,
-  pressures,
-  subjectText,
-} from '../problem.ts';
+import type { ProblemLevel } from '../finding.ts';
+import { lostNodeKind, nextText, type Observation, type Problem, pressures, subjectText } from '../problem.ts';
 
 /** A problem must last this long, and stay away this long. A rollout, a drain or an election is over sooner. */
 export const holdMs = 75_000;
@@ -40,7 +33,7 @@ export interface OpenProblem
   readonly next: string;
   /** In ms since the epoch. */
   readonly since: number;
-  readonly level?: Level;
+  readonly level?: ProblemLevel;
   readonly isWarning?: boolean;
   /** Also of a node that evicts its pods. */
   readonly isLostNode?: boolean;

@@ -1,14 +1,37 @@
-// Pods that are not ready, but are on their way: `balsactl status` and `balsactl why` give them the same time.
+// Objects that do not work yet, but are on their way: `balsactl status` and `balsactl why` give them the same time.
 import { diagnosisOf, stableMs, startedAfterMs } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Level } from '../finding.ts';
 import { timeOf } from '../problem.ts';
 
 /** How long a pod may take to start, beyond what its probes allow, or to stop, beyond its grace period. */
 export const podGraceMs = 30_000;
 /** How long a pod may pull its images and run its init containers, or warm up while other replicas serve. */
 export const startingMs = 600_000;
+
+/** How long other things may take before that is a fault. */
+export const graceMs = {
+  /** A claim, for a volume that exists or that Balsa makes. */
+  binding: 5_000,
+  /** A claim, for a volume of another provisioner. */
+  provisioning: 60_000,
+  /** The first event about a certificate: the leader batches changes. */
+  order: 10_000,
+  /** A controller, to remove its finalizer or an empty namespace. */
+  finalizing: 5_000,
+  /** A load balancer that says nothing. */
+  address: 60_000,
+  /** A container without a readiness probe, which is ready at once, to listen. */
+  listening: 10_000,
+  /** A rollout without progress, as a Deployment's default progressDeadlineSeconds. */
+  rollout: 600_000,
+  /** A pending Helm release: twice helm's default timeout. */
+  release: 600_000,
+} as const;
+
+export const levelAfter = (waitedMs: number, limitMs: number): Level => (waitedMs < limitMs ? 'waiting' : 'down');
 
 /** Whether the container's last run had started, and its end is not one of a series: it is the first, or the run was long. */
 export function hasFailedOnce({ state, lastState, restartCount }: ContainerStatus): boolean {

@@ -15,7 +15,7 @@ import * as resources from '../../apimachinery/types/resources.ts';
 import { askWhy, isName, oneWord, type Problem, type Subject, subjectText, timeOf } from '../problem.ts';
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
 import { keepsBeingEvicted } from './evictions.ts';
-import { isOutage } from './outage.ts';
+import { isOutage, levelOf } from './outage.ts';
 import {
   createdAt,
   hasFailed,
@@ -306,9 +306,6 @@ export function applicationProblem(object: Subject, { reason, message, cause = m
     namespace: object.namespace,
   };
 }
-
-const levelOf = (application: KubernetesObject, serves: boolean): Pick<Problem, 'level' | 'hasFailed'> =>
-  isOutage(application, serves) ? { level: 'down' } : { level: 'will-break', hasFailed: true };
 
 /** Returns the applications that have a pod on a node that is out of service, by that node, and those with a ready pod elsewhere. */
 export function placesOfApplications(facts: ObjectFacts): {

@@ -4,7 +4,7 @@ import { startCluster } from 'balsa/testing';
 import t from 'tap';
 import { connect } from '../../../ctl/client/connection.ts';
 import { list, parseReference } from '../../../ctl/objects/objects.ts';
-import { causeIds, isTrouble } from '../../../ctl/why/explanation.ts';
+import { causeIds } from '../../../ctl/why/explanation.ts';
 import { unhealthyObjects, why } from '../../../ctl/why/index.ts';
 import { explanationText } from '../../../ctl/why/text.ts';
 import { isConditionTrue } from '../../../daemon/apimachinery/conditions.ts';
@@ -158,7 +158,7 @@ for (const [verdict, setups] of Object.entries({ broken, warning: warned, health
       );
       t.equal(checked.length > 0, verdict !== 'broken', 'a calm verdict says what it rests on');
       t.ok(
-        causes.filter(isTrouble).every(({ next }) => next),
+        causes.filter(({ severity, warns }) => severity === 'fault' || warns).every(({ next }) => next),
         'every fault and warning has a next step',
       );
       t.notMatch(JSON.stringify(explanation), new RegExp(`hunter2|${btoa('hunter2-value')}`));

@@ -7,7 +7,7 @@ import { buildRows } from '../../../ctl/console/topology.ts';
 import { describeObject } from '../../../ctl/objects/describe.ts';
 import { problemsText } from '../../../ctl/status/problems.ts';
 import { rowsOf } from '../../../ctl/volumes/volume-rows.ts';
-import { levelOf } from '../../../ctl/why/checks/health-rules.ts';
+import { standingOf } from '../../../ctl/why/checks/health-rules.ts';
 import { conclude, ranked } from '../../../ctl/why/conclusion.ts';
 import { nameOf } from '../../../ctl/why/explanation.ts';
 import { unhealthyObjects } from '../../../ctl/why/index.ts';
@@ -67,8 +67,8 @@ async function readAll(objects: readonly KubernetesObject[], asked: readonly Kub
       skip: ({ what, reason }) => customKinds.test(what) || expectSound(`${what}: ${reason}`),
     });
     const causes = ranked(walkFrom(start, checkObject, facts));
-    const found = { object: nameOf(start), level: levelOf(start, causes, facts), state: stateOf(start, facts), causes };
-    const text = explanationText(conclude({ ...found, checked: [], notChecked: [] }, false), false);
+    const found = { object: nameOf(start), state: stateOf(start, facts), causes, checked: [], notChecked: [] };
+    const text = explanationText(conclude(found, standingOf(start, causes, facts), false), false);
     expectHarmless(text);
     expect(text.length < maxSummaryLength / 2, `the output has ${text.length} characters`);
     if (!customKinds.test(text)) expectSound(text);
