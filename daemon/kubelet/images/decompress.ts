@@ -2,20 +2,18 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Readable, type Transform } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import * as zlib from 'node:zlib';
+import { createGunzip, createZstdDecompress } from 'node:zlib';
 
 type Chunks = AsyncIterable<Buffer>;
 
-/** Node.js has it from 22.15 on. */
-const { createZstdDecompress } = { ...zlib } as { createZstdDecompress?: () => Transform };
-
 /** By the first bytes. Without `stream`, the program of that name does it. */
 const formats = [
-  { name: 'gzip', magic: '1f8b', stream: zlib.createGunzip },
-  { name: 'zstd', magic: '28b52ffd', stream: createZstdDecompress },
-  { name: 'xz', magic: 'fd377a585a00' },
-  { name: 'bzip2', magic: '425a68' },
-  { name: 'lz4', magic: '04224d18' },
+  { name: 'gzip', magic: /^1f8b/, stream: createGunzip },
+  // The second is a skippable frame, with which pzstd begins.
+  { name: 'zstd', magic: /^(28b52ffd|5.2a4d18)/, stream: createZstdDecompress },
+  { name: 'xz', magic: /^fd377a585a00/ },
+  { name: 'bzip2', magic: /^425a68/ },
+  { name: 'lz4', magic: /^04224d18/ },
 ];
 const magicBytes = 6;
 
@@ -58,7 +56,7 @@ export async function* decompressed(input: Chunks): Chunks {
     yield head;
     yield* { [Symbol.asyncIterator]: () => rest };
   }
-  const format = formats.find(({ magic }) => head.toString('hex', 0, magicBytes).startsWith(magic));
+  const format = formats.find(({ magic }) => magic.test(head.toString('hex', 0, magicBytes)));
   if (format === undefined) yield* whole();
   else yield* format.stream === undefined ? throughProgram(whole(), format.name) : through(whole(), format.stream());
 }
