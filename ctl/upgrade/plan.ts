@@ -1,3 +1,4 @@
+import { isOlder } from '../../daemon/lib/is-older.ts';
 import { skewProblem } from '../../daemon/lib/version-skew.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { NodeRelease } from '../../proto/generated/balsa/control/v1/upgrades.ts';
@@ -39,10 +40,6 @@ export function nodesInOrder({ members, nodes }: StatusResponse, skip: readonly 
 
 export const isStaged = ({ attempt }: NodeRelease, { sha256 }: Archive): boolean =>
   attempt?.phase === 'staged' && attempt.sha256 === sha256;
-
-const numbersOf = (version: string): string => version.replace(/[-+].*/, '');
-const isOlder = (a: string, b: string): boolean =>
-  numbersOf(a).localeCompare(numbersOf(b), 'en', { numeric: true }) < 0;
 
 function obstacleTo(node: DescribedNode, archive: Archive | undefined): string | undefined {
   if (archive === undefined) return `name the archive for ${node.architecture} too`;

@@ -1,5 +1,7 @@
 // Asks the makers' lists of releases which bundled programs have fallen behind.
+
 import { errorMessage } from '../../daemon/lib/errors.ts';
+import { isOlder } from '../../daemon/lib/is-older.ts';
 import type { BundledProgram } from '../archive/bundled.ts';
 
 export interface ReleaseFeeds {
@@ -64,8 +66,8 @@ async function findingsOf(program: BundledProgram, feeds: ReleaseFeeds, now: Dat
     return {};
   });
 
-  const order = latest.version?.localeCompare(upstreamVersion(program.version), 'en', { numeric: true }) ?? 0;
-  if (order > 0) findings.push(`is behind ${latest.version}`);
+  if (latest.version !== undefined && isOlder(upstreamVersion(program.version), latest.version))
+    findings.push(`is behind ${latest.version}`);
 
   const endOfLife = latest.endOfLife ?? program.endOfLife;
   const daysLeft = endOfLife === null ? Number.POSITIVE_INFINITY : (Date.parse(endOfLife) - now.getTime()) / dayMs;

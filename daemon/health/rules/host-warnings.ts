@@ -1,17 +1,13 @@
 // What will break on one host. Each function is the `warning` of a component, and is given what that component knows.
+
 import { overdueAt, type Validity } from '../../apimachinery/balsa/certificate-expiry.ts';
 import type { FillingDisk } from '../../apimachinery/balsa/low-space.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ComponentProblem } from '../../lib/components/component.ts';
+import { isOlder } from '../../lib/is-older.ts';
 
 /** The first release without the open advisories of docs/reference/advisories.md. */
 export const fixedNodejs = '26.13.1';
-
-const isOlder = (version: string, than: string): boolean => {
-  const [left, right] = [version, than].map((text) => text.split('.').map((part) => Number.parseInt(part, 10)));
-  const index = right!.findIndex((part, at) => part !== left![at]);
-  return index >= 0 && !(left![index]! > right![index]!);
-};
 
 export function nodejsWarning(version: string): ComponentProblem | undefined {
   if (!isOlder(version, fixedNodejs)) return undefined;

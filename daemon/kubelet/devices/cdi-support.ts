@@ -1,12 +1,10 @@
 import { RuntimeServiceService } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { isOlder } from '../../lib/is-older.ts';
 import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { traitsOf } from '../runtime/runtime-traits.ts';
 import { connectUnary } from '../unary-client.ts';
 
 const statusTimeoutMs = 10_000;
-
-const isAtLeast = (version: string, minimum: string): boolean =>
-  version.replace(/^v/, '').localeCompare(minimum, 'en', { numeric: true }) >= 0;
 
 async function containerdEnablesCdi(socket: string): Promise<boolean> {
   const client = connectUnary(`unix://${socket}`);
@@ -26,7 +24,7 @@ export async function cdiProblem(
   const { runtimeName, runtimeVersion } = await runtime.version();
   const minimum = traitsOf(runtimeName).cdiSince;
   if (minimum === undefined) return `the runtime ${runtimeName} is not known to support CDI; use containerd or CRI-O`;
-  if (!isAtLeast(runtimeVersion, minimum))
+  if (isOlder(runtimeVersion, minimum))
     return `${runtimeName} ${runtimeVersion} does not support CDI; upgrade it to ${minimum} or newer`;
   if (runtimeName === 'containerd' && !(await containerdEnablesCdi(socket)))
     return 'CDI is turned off in containerd; set enable_cdi = true in its configuration';

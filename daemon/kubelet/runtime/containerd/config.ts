@@ -1,5 +1,6 @@
 import { readFileSync, statfsSync } from 'node:fs';
 import { isInUserNamespace } from '../../../lib/id-maps.ts';
+import { isOlder } from '../../../lib/is-older.ts';
 import { annotations } from '../../container/labels.ts';
 import { architecture } from '../../node/host-facts.ts';
 import { renderLogins } from '../../registries/containerd-registries.ts';
@@ -144,17 +145,15 @@ ${config.registries === undefined ? '' : renderLogins(config.registries)}
 ${config.snapshotter === 'overlayfs' ? '' : unpackSection(config.snapshotter)}`;
 }
 
-/** Whether containerd is 2.<minor> or later. `version`: the output of `containerd --version`. */
-function isAtLeast(version: string, minor: number): boolean {
-  const [, ownMajor = 0, ownMinor = 0] = (/ v?(\d+)\.(\d+)\./.exec(version) ?? []).map(Number);
-  return ownMajor > 2 || (ownMajor === 2 && ownMinor >= minor);
-}
+/** `version`: the output of `containerd --version`. */
+const isBefore = (version: string, release: string): boolean =>
+  isOlder(/ (v?\d+\.\d+)\./.exec(version)?.[1] ?? '', release);
 
 /** 2.4 drops them. Until then they are better than a login with each pull, which serves only one of several mirrors. */
-export const takesLogins = (version: string): boolean => !isAtLeast(version, 4);
+export const takesLogins = (version: string): boolean => isBefore(version, '2.4');
 
 /** Replaces the keys that only containerd before 2.1 needs, and that 2.4 drops. */
 export function withoutDeprecatedKeys(config: string, version: string): string {
-  if (!isAtLeast(version, 1)) return config;
+  if (isBefore(version, '2.1')) return config;
   return config.replace(/^ *enable_cdi = true\n/m, '').replace(/^( *)bin_dir = (.*)$/m, '$1bin_dirs = [$2]');
 }

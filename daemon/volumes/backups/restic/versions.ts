@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isOlder } from '../../../lib/is-older.ts';
 import { programDirectories } from '../../../lib/program-path.ts';
 import { runProgram } from '../../../lib/run-program.ts';
 import { ResticError } from './errors.ts';
@@ -23,8 +24,6 @@ export interface Restic {
 }
 
 const remedy = `install restic ${since.anything} or newer, or use Balsa's archive`;
-const isAtLeast = (version: string, first: string): boolean =>
-  version.localeCompare(first, 'en', { numeric: true }) >= 0;
 
 let last: { readonly file: string; readonly restic: Restic } | undefined;
 
@@ -38,12 +37,12 @@ export async function findRestic(signal?: AbortSignal): Promise<Restic> {
     if (last?.file === file) return last.restic;
     const { stdout } = await runProgram(program, ['version'], { signal });
     const [, version] = /^restic (\d+\.\d+\.\d+)/.exec(stdout) ?? [];
-    if (version === undefined || !isAtLeast(version, since.anything))
+    if (version === undefined || isOlder(version, since.anything))
       throw new ResticError(
         'NotInstalled',
         `${program} has ${version ? `version ${version}` : 'no version'}: ${remedy}`,
       );
-    last = { file, restic: { program, version, can: (feature) => isAtLeast(version, since[feature]) } };
+    last = { file, restic: { program, version, can: (feature) => !isOlder(version, since[feature]) } };
     return last.restic;
   }
   throw new ResticError('NotInstalled', `restic is not installed: ${remedy}`);

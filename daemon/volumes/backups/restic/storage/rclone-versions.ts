@@ -1,3 +1,4 @@
+import { isOlder } from '../../../../lib/is-older.ts';
 import { isInstalled, programDirectories } from '../../../../lib/program-path.ts';
 import { runProgram } from '../../../../lib/run-program.ts';
 import { ResticError } from '../errors.ts';
@@ -31,7 +32,7 @@ export async function findRclone(signal?: AbortSignal): Promise<Rclone | undefin
   const env = { PATH: programDirectories().join(':'), RCLONE_CONFIG: '/dev/null' };
   const { stdout } = await runProgram('rclone', ['version'], { env, signal });
   const [, version = '0'] = /^rclone v?(\d+\.\d+)/.exec(stdout) ?? [];
-  return { can: (feature) => version.localeCompare(since[feature], 'en', { numeric: true }) >= 0 };
+  return { can: (feature) => !isOlder(version, since[feature]) };
 }
 
 export async function requireRclone(signal?: AbortSignal): Promise<Rclone> {
