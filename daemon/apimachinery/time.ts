@@ -26,4 +26,7 @@ export function parseTime(text: string | undefined | null): number | undefined {
   return Number.isNaN(millis) ? undefined : millis;
 }
 
+/** Milliseconds since the epoch, for a time that the API has validated. A missing time is 0, and so sorts first. */
+export const timeOf = (time: string | null | undefined): number => Date.parse(time ?? '') || 0;
+
 const rfc3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/;

@@ -1,5 +1,7 @@
 /** The routing model for HAProxy. Ingresses and Gateway API objects are both translated to this. */
+
 import type { KubernetesObject } from '../apimachinery/resource.ts';
+import { timeOf } from '../apimachinery/time.ts';
 import type { SafeRegex } from './regex.ts';
 import type { Script } from './script.ts';
 
@@ -31,7 +33,7 @@ export function byAge({ metadata: a }: KubernetesObject, { metadata: b }: Kubern
   );
 }
 
-export const createdAt = ({ metadata }: Owner): number => Date.parse(metadata?.creationTimestamp ?? '') || 0;
+export const createdAt = ({ metadata }: Owner): number => timeOf(metadata?.creationTimestamp);
 
 /** The fields that decide a route's right to a host. */
 export type Tenant = Pick<Route, 'owner' | 'admittedBy' | 'arrivedAt' | 'isLastResort' | 'isTraefikClass'>;

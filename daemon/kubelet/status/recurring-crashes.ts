@@ -12,7 +12,7 @@ import {
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { statusesOf } from '../../apimachinery/pod-containers.ts';
-import { formatTime } from '../../apimachinery/time.ts';
+import { formatTime, timeOf } from '../../apimachinery/time.ts';
 import type { ContainerStateTerminated, ContainerStatus, Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
 
 /** Without a readiness probe, a container that fails at its start is ready for a moment. */
@@ -42,8 +42,6 @@ export interface CurrentSandbox {
   /** The pod had another before, as after a reboot. */
   readonly isReplacement: boolean;
 }
-
-const timeOf = (time: string | null | undefined): number => Date.parse(time ?? '') || 0;
 
 const crashOf = ({ startedAt, finishedAt }: ContainerStateTerminated): Crash => ({
   at: timeOf(finishedAt),

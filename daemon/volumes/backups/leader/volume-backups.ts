@@ -4,6 +4,7 @@ import { isApiError } from '../../../apimachinery/api-error.ts';
 import { isNodeReady } from '../../../apimachinery/conditions.ts';
 import type { Schedule } from '../../../apimachinery/cron/schedule.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
+import { timeOf } from '../../../apimachinery/time.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import type { EventRecorder } from '../../../client/event-recorder.ts';
@@ -351,4 +352,4 @@ export class VolumeBackups {
  */
 const shareOf = (volume: PersistentVolume): string => `${localPathOf(volume)?.node}/${volume.spec.claimRef?.namespace}`;
 
-const createdAt = ({ metadata }: PersistentVolume): number => Date.parse(metadata.creationTimestamp ?? '') || 0;
+const createdAt = ({ metadata }: PersistentVolume): number => timeOf(metadata.creationTimestamp);
