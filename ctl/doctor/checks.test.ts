@@ -157,5 +157,5 @@ t.test('as people read it', async (t) => {
   t.match(text, /^OK {7}kernel {19}6\.1\.0-30-amd64$/m);
   t.match(text, /^warning {2}route {20}no default route\n {34}-> name this node's address yourself/m);
   t.match(text, new RegExp(`\nOK: ${checks.length - 1}, warnings: 1, failures: 0\n$`));
-  t.match(printFindings(findings, true), '\x1b[33mwarning\x1b[0m');
+  t.match(printFindings(findings, true), '\x1b[33mwarning\x1b[39m');
 });

@@ -1,12 +1,13 @@
+import { styleText } from 'node:util';
 import { controlSequence } from './terminal.ts';
 
-const codes = { red: 31, green: 32, yellow: 33, blue: 34, magenta: 35, cyan: 36 } as const;
-export type Colour = keyof typeof codes;
-export const colourNames = Object.keys(codes) as readonly Colour[];
+export const colourNames = ['red', 'green', 'yellow', 'blue', 'magenta', 'cyan'] as const;
+export type Colour = (typeof colourNames)[number];
 
 /** Colours are for people at a terminal who have not asked for none (https://no-color.org). */
 export const coloured = (stream: { readonly isTTY?: boolean }): boolean =>
   stream.isTTY === true && (process.env['NO_COLOR'] ?? '') === '';
 
+/** The inner marks end the outer ones around the text, so that its control characters are still escaped. */
 export const paint = (colour: Colour, text: string): string =>
-  controlSequence(`\x1b[${codes[colour]}m`) + text + controlSequence('\x1b[0m');
+  controlSequence(styleText(colour, controlSequence(text), { validateStream: false }));

@@ -21,7 +21,7 @@ t.test('text from objects is shown, not obeyed', async (t) => {
   );
   t.equal(
     written(() => paint('red', hostile)),
-    `\x1b[31m${shown}\x1b[0m`,
+    `\x1b[31m${shown}\x1b[39m`,
     'our own colours pass',
   );
   t.equal(JSON.parse(written(() => JSON.stringify(hostile))), hostile, 'JSON keeps its meaning');
