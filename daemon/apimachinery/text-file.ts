@@ -10,15 +10,12 @@ export class InputError extends Error {
   }
 }
 
-/** Returns the text if `bytes` are UTF-16, known by the BOM or by an ASCII first character, as Windows tools write it. */
-export function decodeUtf16(bytes: Uint8Array): string | undefined {
-  const [first, second] = bytes;
-  if (first === undefined || second === undefined || bytes.length % 2 !== 0) return undefined;
-  const littleEndian = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const bigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-  if (!littleEndian && !bigEndian) return undefined;
-  const copy = Buffer.from(bytes);
-  return (bigEndian ? copy.swap16() : copy).toString('utf16le');
+const encodingsByBom: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
+
+/** Returns the text if `bytes` are UTF-16 with a BOM, as Windows tools write it. */
+export function decodeUtf16(bytes: Buffer): string | undefined {
+  const encoding = encodingsByBom[bytes.toString('hex', 0, 2)];
+  return encoding === undefined || bytes.length % 2 !== 0 ? undefined : new TextDecoder(encoding).decode(bytes);
 }
 
 /** Removes BOMs from the starts of lines, where `cat` of several files leaves them, and ends every line with LF. */
@@ -30,7 +27,8 @@ export function decodeText(bytes: Buffer, file: string): string {
   const text = normalizeText(wide ?? bytes.toString());
   const damaged = wide === undefined && !isUtf8(bytes) ? text.indexOf('\uFFFD') : text.indexOf('\0');
   if (damaged === -1) return text;
-  throw new InputError(file, text.slice(0, damaged).split('\n').length, 'not UTF-8 or UTF-16 text: save it as UTF-8');
+  const line = text.slice(0, damaged).split('\n').length;
+  throw new InputError(file, line, 'not UTF-8 or UTF-16 with a byte order mark: save it as UTF-8');
 }
 
 export const readTextFile = (path: string): string => decodeText(readFileSync(path), path);

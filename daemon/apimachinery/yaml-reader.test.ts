@@ -21,7 +21,6 @@ t.test('a file gives the same objects however it was saved', async (t) => {
     CR: clean.replaceAll('\n', '\r'),
     'UTF-16LE': Buffer.from(`\uFEFF${clean}`, 'utf16le'),
     'UTF-16BE': Buffer.from(`\uFEFF${clean}`, 'utf16le').swap16(),
-    'UTF-16 without a BOM': Buffer.from(clean, 'utf16le'),
     'empty documents': `---\n# nothing\n---\n${clean}---\n`,
     'JSON with tabs and a BOM': `\uFEFF${json}`,
     'a List': JSON.stringify({ apiVersion: 'v1', kind: 'List', items: [object] }),
@@ -30,6 +29,7 @@ t.test('a file gives the same objects however it was saved', async (t) => {
   for (const [name, saved] of Object.entries(forms)) t.strictSame(read(saved), [object], name);
   t.strictSame(read(`${json}\n${json}`), [object, object], 'a stream of JSON');
   t.strictSame(read(`\uFEFF${clean}\uFEFF---\n${clean}`), [object, object], 'two files in one');
+  t.throws(() => read(Buffer.from(clean, 'utf16le')), /: not UTF-8 or UTF-16 with a byte order mark: save it/);
 });
 
 t.test('what kubectl takes beyond the specification is taken', async (t) => {
