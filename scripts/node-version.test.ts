@@ -30,3 +30,11 @@ t.test('on an old Node.js, the bundles exit with that message too', async (t) =>
   for (const program of ['balsad.js', 'balsactl.js'])
     t.has(runAs('24.1.0', join(dist, program), '--version'), { status: 1, stderr: `${tooOld}\n` }, program);
 });
+
+t.test('a build of Node.js 26 without Temporal or zlib.crc32c is refused at the start', async (t) => {
+  const lacking = "data:text/javascript,delete globalThis.Temporal; delete process.getBuiltinModule('zlib').crc32c";
+  const stderr =
+    'balsa: this Node.js 26.10.0 lacks Temporal and zlib.crc32c: install the latest Node.js 26 from nodejs.org\n';
+  for (const program of ['bin/balsad.js', 'bin/balsactl.js', 'dist/balsad.js', 'dist/balsactl.js'])
+    t.has(runAs('26.10.0', '--import', lacking, program, '--version'), { status: 1, stderr }, program);
+});

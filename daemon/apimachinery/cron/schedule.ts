@@ -36,7 +36,7 @@ export type SkippedTimes = 'dropped' | 'postponed';
 
 /** Due whenever the zone's clocks show a matching minute, so a time that DST repeats comes twice. */
 export function calendarSchedule(fields: CronFields, timeZone: string | undefined, skipped: SkippedTimes): Schedule {
-  const offsetAt = (minute: number): number => offsetMinutes(timeZone, minute * minuteMs);
+  const offsetAt = (minute: number): number => Math.round(offsetMinutes(timeZone, minute * minuteMs));
   /** Whether the clocks have just been put forward, past a matching minute. */
   const endsGapWithMatch = (minute: number, offset: number): boolean => {
     const before = offsetAt(minute - 1);

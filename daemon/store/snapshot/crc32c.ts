@@ -1,12 +1,5 @@
-/** CRC-32C (Castagnoli) by table, continued from `crc`: what the native store and etcd check their bytes with. */
-const table = Uint32Array.from({ length: 256 }, (_, index) => {
-  let crc = index;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) === 0 ? 0 : 0x82f63b78);
-  return crc >>> 0;
-});
+// Not by name: on a Node.js without it, that import would fail before the start could say what is missing.
+import zlib from 'node:zlib';
 
-export function crc32c(bytes: Uint8Array, crc = 0): number {
-  let state = ~crc;
-  for (let at = 0; at < bytes.length; at++) state = (state >>> 8) ^ table[(state ^ bytes[at]!) & 0xff]!;
-  return ~state >>> 0;
-}
+/** CRC-32C (Castagnoli), with which the native store and etcd check their bytes. `@types/node` does not declare it. */
+export const { crc32c } = zlib as typeof zlib & { crc32c: typeof zlib.crc32 };

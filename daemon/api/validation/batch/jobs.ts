@@ -266,13 +266,7 @@ function validateTimeZone(zone: string, errors: Errors): void {
       zone,
       'timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones',
     );
-  } else if (!knownTimeZone(zone)) invalid(errors, 'spec.timeZone', zone, `unknown time zone ${zone}`);
-}
-
-/** Names are case-sensitive, and may be aliases. */
-function knownTimeZone(zone: string): boolean {
-  const canonical = canonicalTimeZone(zone);
-  return canonical !== undefined && (canonical === zone || canonical.toLowerCase() !== zone.toLowerCase());
+  } else if (canonicalTimeZone(zone) !== zone) invalid(errors, 'spec.timeZone', zone, `unknown time zone ${zone}`);
 }
 
 /** A name that is too long for its jobs is refused at creation alone. */

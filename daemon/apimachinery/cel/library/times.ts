@@ -1,4 +1,4 @@
-import { BoundedCache, cacheBytes } from '../../../lib/bounded-cache.ts';
+import { canonicalTimeZone, offsetMinutes } from '../../cron/time-zone.ts';
 import { parseNanos } from '../../duration.ts';
 import { parseTime } from '../../time.ts';
 import { spend } from '../cost.ts';
@@ -38,41 +38,21 @@ export function readDuration(text: string): Duration | undefined {
 
 const fractionText = (nanos: bigint): string => `.${String(nanos).padStart(9, '0')}`.replace(/\.?0*$/, '');
 
-export function timestampText({ value }: Timestamp): string {
-  const seconds = wholeUnits(value, second);
-  return `${new Date(Number(seconds) * 1000).toISOString().slice(0, 19)}${fractionText(value - seconds * second)}Z`;
-}
+export const timestampText = ({ value }: Timestamp): string => new Temporal.Instant(value).toString();
 
 export function durationText({ value }: Duration): string {
   const size = value < 0n ? -value : value;
   return `${value < 0n ? '-' : ''}${size / second}${fractionText(size % second)}s`;
 }
 
-/** By the name of a zone, in small letters. */
-const zones = new BoundedCache<Intl.DateTimeFormat>(cacheBytes.large);
-const zoneBytes = 16_384;
-
-function zoneNamed(timeZone: string): Intl.DateTimeFormat {
-  let zone = zones.get(timeZone.toLowerCase());
-  if (zone !== undefined) return zone;
-  spend(1000);
-  try {
-    zone = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
-  } catch (error) {
-    if (error instanceof RangeError) fail(`unknown time zone ${timeZone}`);
-    throw error;
-  }
-  zones.set(timeZone.toLowerCase(), zone, zoneBytes);
-  return zone;
-}
-
 /** Milliseconds that the clocks of a zone (`Europe/Oslo`, `-05:30`) are ahead of UTC at a time. */
 function offsetOf(zone: string, millis: number): number {
   if (zone === '' || zone === 'UTC') return 0;
   spend(20);
-  const text = zone.includes(':') ? zone : zoneNamed(zone).format(millis).split('GMT')[1] || '0:0';
+  if (!zone.includes(':'))
+    return Math.round(offsetMinutes(canonicalTimeZone(zone) ?? fail(`unknown time zone ${zone}`), millis) * 60_000);
   const [, sign, hours, minutes, seconds = 0] =
-    /^([+-]?)(\d\d?):(\d\d?)(?::(\d\d))?$/.exec(text) ?? fail(`unknown time zone ${zone}`);
+    /^([+-]?)(\d\d?):(\d\d?)(?::(\d\d))?$/.exec(zone) ?? fail(`unknown time zone ${zone}`);
   return (sign === '-' ? -1000 : 1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
 }
 
