@@ -1,3 +1,4 @@
+import '../daemon/lib/bigint-json.ts';
 import { CommanderError } from 'commander';
 import { exitSoon } from '../daemon/lib/exit-soon.ts';
 import { allowSlowLinks } from '../daemon/lib/slow-links.ts';

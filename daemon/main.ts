@@ -1,4 +1,5 @@
 import './lib/exit-on-old-node.js';
+import './lib/bigint-json.ts';
 import { resolve } from 'node:path';
 import { CommanderError } from 'commander';
 import { stopTimeoutMs } from './config/checks/values.ts';

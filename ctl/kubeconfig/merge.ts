@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Document, isMap, isNode, isSeq, parseDocument, YAMLSeq } from 'yaml';
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { InputError } from '../../daemon/apimachinery/text-file.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { type KubeconfigContext, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
@@ -106,8 +107,7 @@ function planEdits(config: Config, ours: Config): Edit[] {
   return edits;
 }
 
-const toJson = (config: Config): string =>
-  `${JSON.stringify(config, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value), 2)}\n`;
+const toJson = (config: Config): string => `${stringifyExact(config, 2)}\n`;
 
 function editValues(config: Config, ours: Config, edits: readonly Edit[]): Config {
   const valueAt = (root: Fields, path: Path): Fields => path.reduce((parent, key) => parent[key] as Fields, root);

@@ -1,3 +1,4 @@
+import '../lib/bigint-json.ts';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { CallRecord, RecordCall } from '../apimachinery/balsa/call-filters.ts';
 import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';

@@ -11,7 +11,6 @@ const token = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
 const least = -(2n ** 63n);
 const most = 2n ** 63n - 1n;
 const mark = `\uE001${crypto.randomUUID()}:`;
-const marked = new RegExp(`"${mark}([^"]*)"`, 'g');
 
 /** Whether the value says all: whole numbers without a fraction, and fractions. */
 function isPlain(text: string): boolean {
@@ -61,9 +60,7 @@ export function numberText(value: unknown): string {
 }
 
 /** As `JSON.stringify`, with the numbers as they were written. */
-export function stringifyWritten(value: unknown): string {
-  const text = JSON.stringify(value, (_key, item: unknown) =>
-    typeof item === 'symbol' ? mark + numberText(item) : item,
+export const stringifyWritten = (value: unknown): string =>
+  JSON.stringify(value, (_key, item: unknown) =>
+    typeof item === 'symbol' || typeof item === 'bigint' ? JSON.rawJSON(numberText(item)) : item,
   );
-  return text.replace(marked, '$1');
-}

@@ -1,4 +1,5 @@
 import { ApiError, apiError } from '../apimachinery/api-error.ts';
+import { stringifyExact } from '../apimachinery/exact-json.ts';
 import type { Identity } from '../apimachinery/identity.ts';
 import { type KubernetesObject, type ObjectList, type Resource, withItemTypes } from '../apimachinery/resource.ts';
 import type { Status } from '../apimachinery/types/meta-v1.ts';
@@ -113,7 +114,7 @@ export abstract class RestClient implements ApiClient {
     const contentType = contentTypes[options.type];
     if (!options.ignoresResult) return this.#json('PATCH', `${path}${query}`, patch, contentType);
 
-    const request = { method: 'PATCH', path: `${path}${query}`, body: JSON.stringify(patch), contentType };
+    const request = { method: 'PATCH', path: `${path}${query}`, body: stringifyExact(patch), contentType };
     await textOf((await this.send({ ...request, prefer: 'return=minimal' })).stream);
     return {} as T;
   }
@@ -156,7 +157,7 @@ export abstract class RestClient implements ApiClient {
     const response = await this.send({
       method,
       path,
-      ...(body === undefined ? {} : { body: JSON.stringify(body), contentType }),
+      ...(body === undefined ? {} : { body: stringifyExact(body), contentType }),
     });
     return jsonOf(response);
   }

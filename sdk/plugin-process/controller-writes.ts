@@ -1,5 +1,7 @@
 // `apply` and `setStatus` of a plug-in's controller.
+
 import { unlessNotFound } from '../../daemon/apimachinery/api-error.ts';
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { isControlledBy, makeControllerReference } from '../../daemon/apimachinery/owner-reference.ts';
@@ -58,7 +60,7 @@ export function controllerWrites(
   const written = new WeakMap<KubernetesObject, unknown>();
 
   async function setStatus(object: WithStatus, status: unknown): Promise<void> {
-    const sent = JSON.parse(JSON.stringify(status));
+    const sent = JSON.parse(stringifyExact(status));
     if (equalJson(sent, object.status) && equalJson(sent, written.get(object) ?? sent)) return;
     const { name = '', namespace, uid } = object.metadata!;
     const patch = [

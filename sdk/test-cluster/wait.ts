@@ -1,3 +1,4 @@
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { sleep } from './real-time.ts';
 
 /** The type of a status condition that is to be True, `deleted`, or a test of the object or list. */
@@ -29,7 +30,7 @@ async function holds(condition: Condition<never>, value: unknown): Promise<boole
 
 function describe(value: unknown): string {
   const lines = ([value ?? []].flat() as Observed[]).map(
-    ({ metadata, status }) => `${metadata?.name} has the status ${JSON.stringify(status ?? {})}`,
+    ({ metadata, status }) => `${metadata?.name} has the status ${stringifyExact(status ?? {})}`,
   );
   return lines.join('\n').slice(0, shownCharacters) || 'there is no such object';
 }

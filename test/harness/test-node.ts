@@ -1,3 +1,4 @@
+import '../../daemon/lib/bigint-json.ts';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import {
   closeSync,
