@@ -37,7 +37,10 @@ const candidatesOf = (path: string): string[] => [
   join(path, 'index.js'),
 ];
 
-/** Returns JavaScript with the same lines. Throws an error that has the `line`. */
+/**
+ * Returns JavaScript with the same lines. Throws an error that has the `line`. Node's `stripTypeScriptTypes` would refuse enums
+ * and parameter properties, and keep the imports of types that lack the word `type`.
+ */
 function stripTypes(source: string, path: string): string {
   if (path.endsWith('.json'))
     return `export default JSON.parse(${JSON.stringify(JSON.stringify(JSON.parse(source)))});`;
