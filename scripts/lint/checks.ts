@@ -45,10 +45,10 @@ function checkShellScripts(root: string): string[] {
 
 const cppSource = /\.(c|cc|cpp|cxx|h|hh|hpp)$/;
 
-/** As in native/targets.gypi. Clang 14 calls C++23 `c++2b`. */
+/** As in native/targets.gypi. */
 const cppFlags = [
   '-xc++',
-  '-std=c++2b',
+  '-std=c++23',
   '-fno-rtti',
   // Following calls into the standard library doubles the time.
   ...['-Xclang', '-analyzer-config', '-Xclang', 'mode=shallow'],
@@ -65,7 +65,7 @@ function tidyPassedMarker(root: string, files: readonly string[]): string {
     (file) => cppSource.test(file) || /(\.clang-tidy|package-lock\.json)$/.test(file),
   );
   const contents = inputs.map((file) => [file, readFileSync(join(root, file), 'utf8')]);
-  const version = spawnSync('clang-tidy', ['--version'], { encoding: 'utf8' }).stdout;
+  const version = spawnSync('clang-tidy-22', ['--version'], { encoding: 'utf8' }).stdout;
   const flags = cppFlags.map((flag) => flag.replace(projectRoot, ''));
   return cachePath('clang-tidy-passed', [files, contents, version, flags]);
 }
@@ -78,12 +78,17 @@ function checkCpp(root: string): string[] {
   const tidy = (isC: boolean): string[] => {
     const forEach = ['-0', '-r', `-P${availableParallelism()}`, '-I{}'];
     const input = files.filter((file) => file.endsWith('.c') === isC).join('\0');
-    return run(root, 'xargs', [...forEach, 'clang-tidy', '--quiet', '{}', '--', ...(isC ? ['-xc'] : cppFlags)], input);
+    return run(
+      root,
+      'xargs',
+      [...forEach, 'clang-tidy-22', '--quiet', '{}', '--', ...(isC ? ['-xc'] : cppFlags)],
+      input,
+    );
   };
   const marker = tidyPassedMarker(root, files);
   const findings = existsSync(marker) ? [] : [...tidy(true), ...tidy(false)];
   if (findings.length === 0) mkdirSync(marker, { recursive: true });
-  return [...run(root, 'clang-format', ['--dry-run', '--Werror', ...files]), ...findings];
+  return [...run(root, 'clang-format-22', ['--dry-run', '--Werror', ...files]), ...findings];
 }
 
 function checkWorkflows(root: string): string[] {
