@@ -70,7 +70,8 @@ export abstract class RestClient implements ApiClient {
     resource: Resource<T>,
     options: WatchOptions = {},
   ): AsyncGenerator<WatchEvent<T>> {
-    yield* watchEventsOf<T>(await this.openCollection(resource, 'watch', options));
+    const response = await this.openCollection(resource, 'watch', options);
+    for await (const line of untilCut(response, lines(response.stream))) yield JSON.parse(line) as WatchEvent<T>;
   }
 
   /** Sends a list or a watch, and returns the response unread. */
@@ -163,17 +164,13 @@ export abstract class RestClient implements ApiClient {
   }
 }
 
-export async function jsonOf<T>(response: RestResponse): Promise<T> {
+async function jsonOf<T>(response: RestResponse): Promise<T> {
   const text = await textOf(response.stream);
   try {
     return JSON.parse(text) as T;
   } catch (error) {
     throw apiError('InternalError', `the server's answer is not JSON: ${errorMessage(error)}`);
   }
-}
-
-export async function* watchEventsOf<T>(response: RestResponse): AsyncGenerator<WatchEvent<T>> {
-  for await (const line of untilCut(response, lines(response.stream))) yield JSON.parse(line) as WatchEvent<T>;
 }
 
 /** Passes on what is read from a watch, and closes it. A watch that breaks has ended: the client resumes from the last version. */

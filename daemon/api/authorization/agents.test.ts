@@ -117,47 +117,10 @@ t.test("no form of request shows another node's pod", async (t) => {
   }
 });
 
-t.test('an agent from before the view gets it as an ordinary list and watch', async (t) => {
-  const { body } = await network.get('/api/v1/pods?resourceVersion=0');
-  const { uid, resourceVersion } = (await admin.get(pods, { namespace, name: 'db' })).metadata;
-  t.strictSame(body.items, [
-    {
-      kind: 'Pod',
-      apiVersion: 'v1',
-      metadata: { name: 'db', namespace, uid, labels: { app: 'db' }, resourceVersion },
-      spec: {
-        nodeName: 'other',
-        containers: [{ name: '', ports: [{ name: 'sql', containerPort: 5432, protocol: 'TCP' }] }],
-      },
-      status: {},
-    },
-  ]);
-  await createPod('on-host', { nodeName: 'other', hostNetwork: true });
-  await createPod('new');
-  await admin.patch(
-    pods,
-    { namespace, name: 'new' },
-    { status: { podIP: '10.42.1.2' } },
-    { type: 'merge', subresource: 'status' },
-  );
-  await admin.delete(pods, { namespace, name: 'new' }, { gracePeriodSeconds: 0 });
-  const events = [];
-  for await (const event of network.watch(`/api/v1/pods?watch=true&resourceVersion=${body.metadata.resourceVersion}`)) {
-    events.push(event);
-    if (event.type === 'DELETED') break;
-  }
-  t.strictSame(
-    [events[0], events[1], events.at(-1)].map(({ type, object }) => [type, object.metadata.name, object.status.podIPs]),
-    [
-      ['ADDED', 'new', undefined],
-      ['MODIFIED', 'new', [{ ip: '10.42.1.2' }]],
-      ['DELETED', 'new', [{ ip: '10.42.1.2' }]],
-    ],
-  );
-  t.notMatch(JSON.stringify(events), marker);
-
-  for (let index = 0; index < 250; index++) await createPod(`many-${index}`, index < 120 ? {} : undefined);
-  t.equal((await network.get('/api/v1/pods')).body.items.length, 131, 'a list of several chunks');
+t.test('an agent gets pods only in the frames of the network view', async (t) => {
+  for (const query of ['', '?resourceVersion=0', '?watch=true', '?watch=true&resourceVersion=1'])
+    t.equal((await network.get(`/api/v1/pods${query}`)).code, 406, query);
+  t.equal((await network.get('/api/v1/pods?resourceVersion=0', { accept: networkViewType })).code, 200);
 });
 
 t.test('an agent reads no history of the objects that it may get', async (t) => {

@@ -7,7 +7,7 @@ import type { ResourceApi } from '../resource-api.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { resumesAfter } from '../sessions/resumed-watch.ts';
 import { notAcceptable } from '../status-errors.ts';
-import type { WatchBatch, WatchFrames } from '../watchcache/watch-groups.ts';
+import type { WatchFrames } from '../watchcache/watch-groups.ts';
 import type { WatchQuery } from '../watchcache/watches.ts';
 import { bookmarkFrame, errorFrame, watchFrames } from './encode.ts';
 import type { ResponseStream } from './exchange.ts';
@@ -62,12 +62,11 @@ function watchQueryOf({ info: { query }, request, onlyPresent }: WatchContext, r
   };
 }
 
-/** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. `encode` replaces the form asked for. */
+/** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. */
 export async function serveWatch(
   api: Pick<ResourceApi, 'registry'>,
   context: WatchContext,
   row: ResourceDescriptor,
-  encode?: (batch: WatchBatch) => WatchFrames,
 ): Promise<void> {
   const { exchange, info } = context;
   const { query } = info;
@@ -155,7 +154,7 @@ export async function serveWatch(
     { ...watchQuery, onStarted },
     {
       onBatch: (batch) => {
-        send(encode?.(batch) ?? watchFrames(batch, form, includeObject, format, isFirst));
+        send(watchFrames(batch, form, includeObject, format, isFirst));
         isFirst = false;
       },
       ready(bytes) {

@@ -38,13 +38,12 @@ function connect(t, { api, ca, admin }, pair = admin) {
   return client;
 }
 
-/** A node whose watches can be cut, and resume on a new server or on one of a release without the view. */
+/** A node whose watches can be cut, and resume on another server. */
 function agent(t) {
   const clients = servers.map((server) => connect(t, server));
   const open = new Set();
   const node = {
     server: 0,
-    isOld: false,
     lists: [],
     gate: undefined,
     cut() {
@@ -55,12 +54,7 @@ function agent(t) {
   const openCollection = async (resource, verb, options, accept) => {
     await node.gate;
     if (verb === 'list') node.lists.push(resource);
-    const response = await clients[node.server].openCollection(
-      resource,
-      verb,
-      options,
-      node.isOld ? undefined : accept,
-    );
+    const response = await clients[node.server].openCollection(resource, verb, options, accept);
     if (verb === 'watch') open.add(response.stream);
     return response;
   };
@@ -133,7 +127,7 @@ const step = fc.oneof(
     'status',
   ),
   patchOf(fc.constant(pods), fc.constant({ status: { phase: 'Failed' } }), 'status'),
-  fc.record({ node: fc.nat(2), server: fc.nat(1), isOld: fc.constantFrom(false, false, true) }),
+  fc.record({ node: fc.nat(2), server: fc.nat(1) }),
 );
 
 async function write({ create, remove, resource = create ?? remove, name, patch, subresource }) {
@@ -149,7 +143,7 @@ async function write({ create, remove, resource = create ?? remove, name, patch,
 
 t.before(() => admin.create(serviceaccounts, { metadata: { namespace, name: 'default' } }));
 
-t.test("each node's state equals that of plain lists, across cuts and moves between new and old servers", async (t) => {
+t.test("each node's state equals that of plain lists, across cuts and moves between servers", async (t) => {
   const agents = [agent(t), agent(t), agent(t)];
   await Promise.all(agents.map(({ informers }) => informers.start()));
   for (const steps of await fc.sample(fc.array(step, { minLength: 15, maxLength: 30 }), { numRuns: 20 })) {

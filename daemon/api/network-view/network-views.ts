@@ -4,8 +4,7 @@
 //
 // A server compresses each batch of deltas once, for all watchers, and answers a list with a shared
 // snapshot and the later batches. Under load, changes are batched (broadcast-pacing.ts), but a
-// NetworkPolicy's creation, deletion or new pod selector is never delayed. A server of an earlier
-// release answers with JSON, which the agent reduces itself.
+// NetworkPolicy's creation, deletion or new pod selector is never delayed.
 import { reducerOf } from '../../apimachinery/network-view/reduce.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { every, type Periodic } from '../../lib/periodic.ts';

@@ -13,9 +13,8 @@ import { watchEvents } from '../http/watch-metrics.ts';
 import { parseRevision, requireReadable } from '../registry/reads.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
-import { timeout, tooOldResourceVersion } from '../status-errors.ts';
+import { notAcceptable, timeout, tooOldResourceVersion } from '../status-errors.ts';
 import { beforeRestoreError, watchTimeoutMs } from '../watchcache/watches.ts';
-import { servePlainList, servePlainWatch } from './plain-view.ts';
 import type { ResourceView } from './resource-view.ts';
 
 /** The frames are shared. TLS copies what is written, and writes wait from this backlog on. */
@@ -45,14 +44,16 @@ export function asksForViewFrames({ exchange, info }: Pick<HandlerContext, 'exch
   );
 }
 
-/** Whether a list or watch is answered with the view. An agent's components get no other form of pods. */
+/** Whether a list or watch is answered with the view, or refused. An agent's components get no other form of pods. */
 export const asksForNetworkView = (context: HandlerContext): boolean =>
   asksForViewFrames(context) ||
   (context.request.resource === 'pods' &&
     context.request.group === '' &&
     agentComponentOf(context.identity) !== undefined);
 
-function viewFor(registry: Registry, { info, request }: HandlerContext, row: ResourceDescriptor): ResourceView {
+function viewFor(registry: Registry, context: HandlerContext, row: ResourceDescriptor): ResourceView {
+  if (!asksForViewFrames(context)) throw notAcceptable([networkViewType]);
+  const { info, request } = context;
   checkListOptions(info.query, info.verb === 'watch');
   requireReadable(registry.hub.cacheOf(row), selectionFrom(row, request, info.query));
   return registry.networkViews.of(row);
@@ -66,7 +67,6 @@ export async function serveViewList(
   context: HandlerContext,
   row: ResourceDescriptor,
 ): Promise<void> {
-  if (!asksForViewFrames(context)) return servePlainList(registry, context, row);
   const { exchange } = context;
   const frames = await viewFor(registry, context, row).list();
   if (frames === undefined) throw timeout('the objects changed faster than they could be listed', 1);
@@ -87,7 +87,6 @@ export async function serveViewWatch(
   context: HandlerContext,
   row: ResourceDescriptor,
 ): Promise<void> {
-  if (!asksForViewFrames(context)) return servePlainWatch(registry, context, row);
   const { exchange, info } = context;
   let revision = parseRevision(info.query.get('resourceVersion') ?? '');
   const timeoutMs = watchTimeoutMs(integerParameter(info.query, 'timeoutSeconds'));

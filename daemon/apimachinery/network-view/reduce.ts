@@ -1,5 +1,6 @@
 // The network view: the fields that a node's proxy, DNS, routes, NetworkPolicies and HAProxy use of the whole cluster's objects.
 // A change to the kept fields needs a new version in `networkViewType`, because agents and servers of two releases meet.
+// Servers must then serve the previous version too, for the rolling upgrade.
 import { isPodTerminal } from '../conditions.ts';
 import type { KubernetesObject, Resource } from '../resource.ts';
 import type { Container, Namespace, Node, Pod, Service } from '../types/core-v1.ts';
