@@ -104,7 +104,7 @@ async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): 
   }
   for (const input of await findClosedInputs()) judgements.push(...judgeNftablesPorts(input, ports));
   const tunnel = encryptsHere(dataDir) ? tunnels.wireguard : tunnels.vxlan;
-  const nodeIps = running?.nodeIp === undefined ? [] : [running.nodeIp];
+  const nodeIps = running === undefined ? [] : [running.nodeIp];
   for (const { name, advice } of await findBlockingFirewalls({ podCidrs, nodeIps }, tunnel)) {
     judgements.push({ verdict: 'warning', found: `${name} denies pod traffic`, advice });
   }

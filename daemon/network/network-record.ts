@@ -7,15 +7,14 @@ import type { ClusterRanges } from './overlap.ts';
 export interface NetworkRecord extends ClusterRanges {
   readonly pid: number;
   readonly clusterDns: string;
-  /** Absent in the record of an earlier release. */
-  readonly nodeIp?: string;
+  readonly nodeIp: string;
   readonly resolvConf?: string | undefined;
   /** Absent if the proxy is disabled. */
   readonly proxyMode?: 'nftables' | 'iptables' | 'ipvs';
   readonly disable?: readonly string[];
   readonly ipamDir: string;
-  /** What the host's firewall must pass. Absent in the record of an earlier release. */
-  readonly tcpPorts?: readonly number[];
+  /** What the host's firewall must pass. */
+  readonly tcpPorts: readonly number[];
 }
 
 const fileIn = (runDir: string): string => path.join(runDir, 'network.json');

@@ -347,24 +347,22 @@ function directlyReached(all: readonly Node[], tunnelled: readonly Peer[], uplin
     .sort();
 }
 
-/** compat(0.1.1): Leaves out nodes of an earlier release, whose policies admit another node only under its own address. */
 function ingressSourceOf(
   { ingressUid }: NetworkOptions,
   from: readonly string[],
   peers: readonly Peer[],
 ): IngressSource | undefined {
-  const to = peers.filter(({ route, report }) => route === 'direct' && report !== undefined).map(({ cidr }) => cidr);
+  const to = peers.filter(({ route }) => route === 'direct').map(({ cidr }) => cidr);
   return ingressUid === undefined || to.length === 0 ? undefined : { uid: ingressUid(), from, to };
 }
 
-/** compat(0.3.0): Leaves out nodes of an earlier release, whose policies would not admit this source as a node's. */
 function clientSourceOf(
   { serviceCidr }: NetworkOptions,
   podCidrs: readonly string[],
   tunnelled: readonly Peer[],
   isEncrypted: boolean,
 ): ClientSource {
-  const to = tunnelled.filter(({ report }) => report?.knowsGateways === true).map(({ cidr }) => cidr);
+  const to = tunnelled.map(({ cidr }) => cidr);
   return { from: podCidrs.map(gatewayAddress), to, serviceCidrs: serviceCidr?.split(',') ?? [], isEncrypted };
 }
 

@@ -28,8 +28,8 @@ export class DirectProbes {
   }
 
   /**
-   * compat(0.1.1): A direct route that is in use without probes, as with an earlier release, counts as reached until one fails. An upgrade
-   * therefore moves no working traffic to a VXLAN port that may be closed.
+   * A direct route that is in use without probes, as with `--pod-routing direct`, counts as reached until one fails.
+   * So a change to `auto` moves no working traffic to a VXLAN port that may be closed.
    */
   setPeers(peers: readonly Peer[]): void {
     const isReached = ({ cidr, ownCidr, route, probeVia }: Peer): boolean =>

@@ -13,7 +13,7 @@ export interface CheckedPath extends PodPath {
 const checkedNodes = 8;
 const smallPacketBytes = 100;
 
-/** Leaves out the nodes of a release that holds no address for probes. */
+/** Leaves out the nodes without a report, which may hold no address for probes. */
 export function podPathsOf(peers: readonly Peer[], isEncrypted: boolean): PodPath[] {
   return peers.flatMap(({ node, report, cidr, ownCidr, route: plainRoute }): PodPath | [] => {
     if (report === undefined || ownCidr === undefined) return [];

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { Gauge } from 'prom-client';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
@@ -77,7 +76,6 @@ export class PathMonitor {
   constructor(options: PathMonitorOptions) {
     const { nodeClient, logger } = options;
     this.#options = options;
-    setMaxListeners(0, this.#stopped.signal);
     this.#send = options.send ?? ((probe) => sendProbe(probe, this.#stopped.signal));
     this.#rounds = new SyncLoop({
       sync: () => this.#round(),
@@ -126,7 +124,7 @@ export class PathMonitor {
     const report: RoutingReport = {
       mode: this.#options.mode,
       subnets,
-      ...reachedFields(this.#direct.reached, peers),
+      ...reachedFields(this.#direct.reached, peers.length),
       knowsGateways: true,
       hasGuard: true,
     };

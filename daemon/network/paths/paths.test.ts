@@ -47,7 +47,7 @@ t.test('both nodes of a pair choose the same route', async (t) => {
     ['VXLAN is forced', { mode: 'vxlan' }, {}, 'vxlan'],
     ['direct is forced', { ...failed, mode: 'direct' }, failed, 'direct'],
     ['both are forced', { mode: 'vxlan' }, { mode: 'direct' }, 'vxlan'],
-    ['an earlier release takes no VXLAN from its subnet', { ...failed, mode: 'vxlan' }, null, 'direct'],
+    ['one has no report', { ...failed, mode: 'vxlan' }, null, 'direct'],
     ...['', '{', 'null', '{"subnets":[1],"reached":[]}'].map((text) => [`the report ${text}`, failed, text, 'direct']),
   ]) {
     const pair = [reportingNode(1, a), reportingNode(2, b)];
@@ -56,19 +56,18 @@ t.test('both nodes of a pair choose the same route', async (t) => {
   }
 });
 
-t.test('a report stays short among 2,000 nodes, and names the nodes of earlier releases singly', async (t) => {
+t.test('a report stays short among 2,000 nodes', async (t) => {
   const cidrs = Array.from({ length: 2000 }, (_, n) => `10.${n >> 8}.${n & 255}.0/24`).concat('fd00:0:0:1::/64');
-  const [old, unreached] = [cidrs[7], cidrs[1000]];
-  const peers = cidrs.map((cidr) => ({ cidr, report: cidr === old ? failed : { ...failed, reachedRuns: [] } }));
+  const unreached = cidrs[1000];
   const reached = cidrs.filter((cidr) => cidr !== unreached).sort();
-  const report = reachedFields(reached, peers);
-  t.same([report.reached, report.reachedRuns.length], [[old], 4]);
+  const report = reachedFields(reached, cidrs.length);
+  t.same([report.reached, report.reachedRuns.length], [[], 3]);
   const others = ['10.8.0.0/24', '::a00:100/120', 'fd00:0:0:2::/64'];
   t.same(
     [...cidrs, ...others].filter((cidr) => !hasReached(report, cidr)),
     [unreached, ...others],
   );
-  t.same(reachedFields([cidrs[0]], peers.slice(0, 64)), { reached: [cidrs[0]] });
+  t.same(reachedFields([cidrs[0]], 64), { reached: [cidrs[0]] });
 });
 
 t.test('a round probes a bounded number of direct routes, and each gets its turn', async (t) => {
@@ -83,7 +82,7 @@ t.test('a round probes a bounded number of direct routes, and each gets its turn
   t.same([new Set(sent).size, probes.reached], [39, ['10.244.48.0/24']]);
 });
 
-t.test('the direct route to an upgraded node stays until a probe fails', async (t) => {
+t.test('a direct route that was in use without probes stays until a probe fails', async (t) => {
   const probes = new DirectProbes(async () => false, []);
   const routeWith = (report) => {
     const peers = peersOf(reportingNode(1, { reached: probes.reached }), [reportingNode(2, report)], uplinkOn());
@@ -97,7 +96,7 @@ t.test('the direct route to an upgraded node stays until a probe fails', async (
   t.equal(routeWith(failed), 'vxlan');
 });
 
-t.test('eight nodes check each node, unless it is down or of an earlier release', async (t) => {
+t.test('eight nodes check each node, unless it is down or has no report', async (t) => {
   const all = [...many, reportingNode(1, null), reportingNode(2, {}, 'Unknown')];
   const paths = many.flatMap((own) => pathsToCheck(own.metadata.name, peersOf(own, all, uplinkOn()), false));
   const counts = all.map(({ metadata }) => paths.filter(({ peer }) => peer === metadata.name).length);

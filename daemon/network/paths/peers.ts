@@ -6,7 +6,7 @@
 //   direct while either node's last probe has passed.
 //   A probe is a TCP handshake between the last addresses of the two pod CIDRs. The other node's
 //   kernel answers it with a refusal, so it passes even if the daemon there is busy.
-// - A node without the annotation is of an earlier release, and gets what that release chooses: a
+// - A node without the annotation has not reported yet, or runs no pod network of Balsa's. It gets a
 //   direct route on the same link, and otherwise VXLAN for IPv4.
 //
 // A pod sees another node under one of these addresses, here for the pod CIDR 10.244.1.0/24:
@@ -17,7 +17,7 @@
 //   a masqueraded client of a node port or     the node's address  10.244.1.1
 //   LoadBalancer
 //
-// masquerade.ts sets these. It sets the last only towards nodes that report `knowsGateways`.
+// masquerade.ts sets these.
 import { isIP } from 'node:net';
 import { internalIpsOf, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';

@@ -10,14 +10,11 @@ export interface RoutingReport {
   readonly subnets: readonly string[];
   /** The pod CIDRs that it reaches over a direct route. */
   readonly reached: readonly string[];
-  /**
-   * More of them, as runs `first-last` of adjacent CIDRs. compat(0.2.0): Only a node with many peers has this field, and lists here only the
-   * peers that have the field too: an earlier release does not read it. Every node is sent every report.
-   */
+  /** A node with many peers lists them here instead, as runs `first-last` of adjacent CIDRs. Every node is sent every report. */
   readonly reachedRuns?: readonly string[];
-  /** True if the node's NetworkPolicies take a node's `gatewayAddress` for that node. compat(0.3.0): Those of a release before 0.4.0 do not. */
-  readonly knowsGateways?: boolean;
-  /** True if the node admits only nodes, and itself sends only from its node address. compat(0.6.0): An earlier release does neither. */
+  /** compat(0.6.0): Without it, a node of that release does not send this one its clients from the `gatewayAddress`. */
+  readonly knowsGateways?: true;
+  /** True if the node admits only nodes, and itself sends only from its node address. A node of 0.6.0 does neither. */
   readonly hasGuard?: boolean;
 }
 
@@ -41,12 +38,10 @@ export function hasReached(report: RoutingReport | undefined, cidr: string | und
 /** Returns the fields of a report that say which of the peers' CIDRs are reached. */
 export function reachedFields(
   reached: readonly string[],
-  peers: readonly { readonly cidr: string; readonly report: RoutingReport | undefined }[],
+  peerCount: number,
 ): Pick<RoutingReport, 'reached' | 'reachedRuns'> {
-  if (peers.length <= manyPeers) return { reached };
-  const readsRuns = new Set(peers.filter(({ report }) => report?.reachedRuns !== undefined).map(({ cidr }) => cidr));
+  if (peerCount <= manyPeers) return { reached };
   const ranges = reached
-    .filter((cidr) => readsRuns.has(cidr))
     .map((cidr) => new IpRange(cidr))
     .sort((a, b) => a.family - b.family || Number(a.first - b.first));
   const runs: [first: IpRange, last: IpRange][] = [];
@@ -55,13 +50,10 @@ export function reachedFields(
     if (run?.[1].family === range.family && run[1].first + run[1].size === range.first) run[1] = range;
     else runs.push([range, range]);
   }
-  return {
-    reached: reached.filter((cidr) => !readsRuns.has(cidr)),
-    reachedRuns: runs.map(([first, last]) => `${first.cidr}-${last.cidr}`),
-  };
+  return { reached: [], reachedRuns: runs.map(([first, last]) => `${first.cidr}-${last.cidr}`) };
 }
 
-/** For a new Node, so that no other node takes it for one of a release that does not probe. */
+/** For a new Node, so that the other nodes use no direct route to it before a probe has passed. */
 export const firstRoutingReport = (mode: string): Record<string, string> => ({
   [routingAnnotation]: JSON.stringify({
     mode,
@@ -76,7 +68,7 @@ const isTextList = (value: unknown): boolean => Array.isArray(value) && value.ev
 
 export const routingTextOf = (node: Node): string | undefined => node.metadata.annotations?.[routingAnnotation];
 
-/** Undefined: the node is of a release that does not probe, or has just been upgraded from one. */
+/** Undefined if the report is absent or malformed. */
 export function routingReportOf(node: Node): RoutingReport | undefined {
   try {
     const report = JSON.parse(routingTextOf(node) ?? '{}');

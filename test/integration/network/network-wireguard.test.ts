@@ -211,19 +211,13 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test("over VXLAN, a policy that admits the Ingress proxy admits no node port's clients", async (t) => {
-    /** Shows each node a report of the other that asks for VXLAN. */
-    const showReports = (more: object) => {
-      const annotations = { [routingAnnotation]: JSON.stringify({ mode: 'vxlan', subnets: [], reached: [], ...more }) };
-      for (const [one, other] of [nodes, [b, a]])
-        put(resources.nodes, { ...one.object, metadata: { ...one.object.metadata, annotations } }, [other]);
-    };
-    const sourceIs = (source: string) =>
-      within(`clients come from ${source}`, async () => (await reaches(outside, a.ips[0], 30080)).client === source);
     isRelaying = false;
-    showReports({});
-    t.ok(await sourceIs('10.244.1.0'), 'an earlier release gets the source that it knows');
-    showReports({ knowsGateways: true });
-    await sourceIs('10.244.1.1');
+    // Each node sees a report of the other that asks for VXLAN.
+    const annotations = { [routingAnnotation]: JSON.stringify({ mode: 'vxlan', subnets: [], reached: [] }) };
+    for (const [one, other] of [nodes, [b, a]])
+      put(resources.nodes, { ...one.object, metadata: { ...one.object.metadata, annotations } }, [other]);
+    const source = async () => (await reaches(outside, a.ips[0], 30080)).client;
+    await within("clients come from the pods' gateway", async () => (await source()) === '10.244.1.1');
     await admitsProxyAlone(t);
     isRelaying = true;
     put(resources.nodes, a.object, [b]);
