@@ -1,7 +1,6 @@
 import t from 'tap';
 import { node, pod } from '../../daemon/apimachinery/testing/objects.ts';
 import { localPathObject } from '../../daemon/volumes/directories/rules/volume.ts';
-import { volumeJobsAnnotation } from '../../daemon/volumes/operations/rules/operation.ts';
 import { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { restoreNode } from './restore-node.ts';
 
@@ -12,7 +11,7 @@ const podWithClaim = (name: string, nodeName: string, metadata = {}) =>
 t.test("before it asks, a node's restore names the claims whose other instances may have newer data", async (t) => {
   const lost = ['db-1', 'wiki'];
   const objects = {
-    nodes: [{ ...node('a'), metadata: { name: 'a', annotations: { [volumeJobsAnnotation]: '2' } } }],
+    nodes: [node('a')],
     pods: [
       podWithClaim('wiki', 'b'),
       podWithClaim('db-1', 'b', { ownerReferences }),

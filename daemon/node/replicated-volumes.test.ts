@@ -1,7 +1,6 @@
 // The leader's part in a replicated volume, with the real API, scheduler and controllers. The test plays the nodes.
 
 import t from 'tap';
-import { controlPlaneLabel } from '../apimachinery/node-roles.ts';
 import { workload } from '../apimachinery/testing/objects.ts';
 import {
   deployments,
@@ -93,7 +92,7 @@ async function createClaim(name: string, replicas: string, volumeBindingMode = '
 t.test('a claim waits for two nodes that can hold a copy, and then goes on', async (t) => {
   const taints = [{ key: 'second', effect: 'PreferNoSchedule' }];
   await client.create(nodes, storageNode('a'));
-  await client.create(nodes, storageNode('b', { taints, labels: { [controlPlaneLabel]: '' } }));
+  await client.create(nodes, storageNode('b', { taints }));
   await annotate('b', { [drbdAnnotation]: null, ...freeSpace('b', 1) });
   await createClaim('three', '3', 'Immediate');
   await eventSays('PersistentVolumeClaim', 'must be "1" or "2", not "3"');
@@ -102,7 +101,7 @@ t.test('a claim waits for two nodes that can hold a copy, and then goes on', asy
   for (const name of ['db', 'app']) await createClaim(name, '2');
   await client.create(statefulsets, workload('db', { serviceName: 'db' }, using('db')));
   await client.create(deployments, workload('app', { strategy: { type: 'Recreate' } }, using('app')));
-  await eventSays('PersistentVolumeClaim', 'a newer release of Balsa on server b');
+  await eventSays('PersistentVolumeClaim', 'node b: it has not reported');
   await annotate('b', { [drbdAnnotation]: 'install the module' });
   await eventSays('Pod', 'node b: install the module');
   await annotate('b', { [drbdAnnotation]: 'true' });

@@ -9,14 +9,7 @@ import { systemClock as clock } from '../lib/clock.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { backUpCluster } from '../snapshots/back-up-cluster.ts';
 import { withClusterSnapshot } from '../snapshots/repository-snapshots.ts';
-import {
-  BackupController,
-  type BackupRunWatch,
-  backUpTrash,
-  backupStatuses,
-  resticActions,
-  watchBackupRuns,
-} from '../volumes/backups/leader/index.ts';
+import { BackupController, backUpTrash, backupStatuses, resticActions } from '../volumes/backups/leader/index.ts';
 import { scheduleUser } from '../volumes/backups/restic/backups.ts';
 import { keepCacheAbove } from '../volumes/backups/restic/cache.ts';
 import { staleLockMs } from '../volumes/backups/restic/run-restic.ts';
@@ -69,7 +62,7 @@ export async function startVolumeBackups(
   const ofTrash = backUpTrash({
     ...{ ...backupConfig, store: running, dataDir: config.dataDir, client, informers, clock, logger },
     trash: trashOfNodes(pki, client, api.kubeletDialer),
-    gateway: gatewayOf(pki, config),
+    gateway: gatewayOf(pki),
     isServer: async (node) => (await serverNamesOf({ running })).includes(node),
   });
   context.onStop(() => ofTrash.stop());
@@ -77,19 +70,7 @@ export async function startVolumeBackups(
   return { statuses: () => backupStatuses(controller.report()) };
 }
 
-export function startBackupRunWatch(
-  { api }: NodeNeeds<'api'>,
-  { config, state, logger }: NodeContext<'isLeader'>,
-): BackupRunWatch {
-  // This component runs on every server that has a repository.
+/** Followers run restic too, for `balsactl`. */
+export function limitResticCache({ config }: NodeContext): void {
   keepCacheAbove(kubeletSettings(config).eviction.thresholds);
-  const { schedule, readOnly } = backupConfigOf(config)!;
-  if (readOnly) return { problem: () => undefined, stop: async () => {} };
-  return watchBackupRuns({
-    client: api.clientFor(administrator),
-    schedule,
-    clock,
-    logger,
-    isLeader: () => state.isLeader,
-  });
 }

@@ -5,7 +5,6 @@ import { certificateWarning, snapshotWarning } from '../health/rules/host-warnin
 import { certificateDates } from '../pki/certificate-dates.ts';
 import { wideRightsWarning } from '../pki/wide-rights.ts';
 import { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
-import type { BackupRunWatch } from '../volumes/backups/leader/index.ts';
 import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
 import { fromServer } from './load-server.ts';
 import { setNetworkEncryption } from './network-encryption.ts';
@@ -138,14 +137,12 @@ export const serverComponents = {
   }),
 } satisfies NodeRows;
 
-/** The rows that serve `balsactl`, joining nodes and the manifest directory, and that watch backups. */
+/** The rows that serve `balsactl`, joining nodes and the manifest directory. */
 export const controlComponents = {
-  'backup-rounds': on('server', {
+  'backup-cache': on('server', {
     when: backsUp,
     needs: ['api'],
-    reads: ['isLeader'],
-    start: async (needs, context) => (await import('./server-backups.ts')).startBackupRunWatch(needs, context),
-    health: (watch: BackupRunWatch) => watch.problem(),
+    start: async (_, context) => (await import('./server-backups.ts')).limitResticCache(context),
   }),
   'control-access': on('server', {
     needs: ['store', 'api'],

@@ -1,7 +1,6 @@
 import { persistentvolumeclaims, persistentvolumes, pods } from '../apimachinery/types/resources.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import { backupConfigOf } from '../config/backup-config.ts';
-import type { Config } from '../config/config.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { ComponentProblem } from '../lib/components/component.ts';
 import type { LivePki } from '../pki/live-pki.ts';
@@ -28,12 +27,7 @@ import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
 import { startVolumeReplication } from './server-replication.ts';
 
 /** What an agent needs to reach the backup gateway. */
-export const gatewayOf = (pki: LivePki, config: Config) =>
-  live({
-    secret: () => gatewaySecretOf(pki),
-    caCert: () => pki.cas.ca.cert,
-    relayPort: () => config.apiRelayPort,
-  });
+export const gatewayOf = (pki: LivePki) => live({ secret: () => gatewaySecretOf(pki), caCert: () => pki.cas.ca.cert });
 
 export async function startVolumeOperations(
   {
@@ -49,7 +43,7 @@ export async function startVolumeOperations(
   const backups = currentBackupSteps(() => backupConfigOf(config), {
     store: store.running,
     dataDir: config.dataDir,
-    gateway: gatewayOf(pki, config),
+    gateway: gatewayOf(pki),
     isServer: async (node) => (await serverNamesOf(store)).includes(node),
   });
   const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });

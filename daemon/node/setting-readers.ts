@@ -20,7 +20,7 @@ export const settingReaders = {
   notifyFormat: notifications,
   heartbeatUrl: notifications,
   clusterName: notifications,
-  backupConfig: ['volume-backups', 'backup-rounds', 'missing-backups'],
+  backupConfig: ['volume-backups', 'backup-cache', 'missing-backups'],
   snapshotPasswordFile: [],
   acmeEmail: acme,
   acmeServer: acme,

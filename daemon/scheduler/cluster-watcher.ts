@@ -1,4 +1,3 @@
-import { isRolledBack } from '../apimachinery/balsa/component-report.ts';
 import { isPodTerminal } from '../apimachinery/conditions.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
@@ -94,7 +93,6 @@ function nodeHandler({ cache, nominated, queue }: ClusterWatcherOptions) {
           node.metadata.annotations?.[key] !== old.metadata.annotations?.[key];
         if (hasChanged(freeSpaceAnnotation) || hasChanged(drbdAnnotation)) queue.handle({ kind: 'VolumeChange' });
       }
-      if (isRolledBack(old) && !isRolledBack(node)) queue.handle({ kind: 'VolumeChange' });
     },
     onDelete(node: Node): void {
       cache.removeNode(node.metadata.name ?? '');

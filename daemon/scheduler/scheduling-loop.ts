@@ -183,7 +183,7 @@ export class SchedulingLoop {
     }
   }
 
-  /** compat(0.6.0): The node's kubelet would start a successor at once, so the pod is bound after its release. */
+  /** The node's kubelet would start a successor at once, so the pod is bound after its release. */
   #keepUnbound({ info }: QueuedPod, node: NodeInfo): void {
     this.queue.unschedulable(info.uid, new Set());
     const message = `the pod fits on node ${node.name}, and is bound once the pod that it replaces has stopped`;

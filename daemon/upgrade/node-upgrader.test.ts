@@ -10,7 +10,7 @@ import { NodeUpgrader } from './node-upgrader.ts';
 
 t.test("a node's health leaves out users' failing charts, manifests, images, backups and reconciles", async (t) => {
   const own = ['helm', 'kubelet', 'api/listener', 'plugins/policy', 'settings/restart'];
-  const backups = ['volume-backups/default/data', 'backup-rounds'];
+  const backups = ['volume-backups/default/data'];
   const names = [...own, ...backups, 'helm/default/shop', 'manifests/shop.yaml', 'kubelet/images/shop.tar'];
   const upgrader = new NodeUpgrader({
     config: { nodeName: 'n', remoteUpgrade: true },

@@ -38,7 +38,7 @@ export const stepTimeoutMs = ({ action }: UpgradeStep): number =>
   action === Action.DESCRIBE || action === Action.CONFIRM ? 10_000 : slowStepTimeoutMs;
 
 /** Rows for a HelmChart, a manifest, an image archive or a backup. Like a failing pod, they say nothing about the node or its release. */
-const workloadRow = /^(helm|manifests|kubelet|volume-backups)\/|^backup-rounds$/;
+const workloadRow = /^(helm|manifests|kubelet|volume-backups)\//;
 
 const ownInstallation = (): Installation => ({
   release: /^(.*\/release-\w{6})\/app\/balsad\.js$/.exec(fileURLToPath(import.meta.url))?.[1],

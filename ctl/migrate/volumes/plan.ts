@@ -11,7 +11,6 @@ import {
   localPathRootOf,
   volumesDirectoryIn,
 } from '../../../daemon/volumes/directories/rules/volume.ts';
-import { runsVolumeJobs } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { replicatesVolumes } from '../../../daemon/volumes/replication/rules/placement.ts';
 import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { UsageError } from '../../command-line/usage-error.ts';
@@ -120,8 +119,7 @@ export async function planVolumes(exported: Exported, target: ControlClient, fla
       problems.add(
         `the old node ${one.from.node} has volumes, and this cluster has no node of that name: join one, or choose among ${namesOf(newNodes).join(', ')} with --node ${one.from.node}=<new node>`,
       );
-    else if (root === undefined || !runsVolumeJobs(node))
-      problems.add(`the balsad of node ${node.metadata.name} is too old to take volumes: upgrade it`);
+    else if (root === undefined) problems.add(`node ${node.metadata.name} has not said where its volumes go`);
     else {
       const real = await realPathOn(node, resolve(root));
       const doomed = [...doomedDirectories(exported), ...copied.map(({ from }) => from.path)].find((path) =>

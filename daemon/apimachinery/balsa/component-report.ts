@@ -48,23 +48,10 @@ const reportShape = shape.fields<ComponentReport>({
 export const lastComponentReportOf = ({ metadata }: Node): ComponentReport | undefined =>
   shape.tryParseReport(metadata.annotations?.[componentsAnnotation], reportShape);
 
-/**
- * compat(0.2.0): Whether the node has gone back to a release before 0.3.0. Its kubelet renews only the heartbeats of its own conditions, and
- * leaves the newer release's annotations in place.
- */
-export function isRolledBack({ status }: Node): boolean {
-  const [ready, condition] = ['Ready', componentsCondition].map((type) => findCondition(status?.conditions, type));
-  return condition !== undefined && condition.lastHeartbeatTime !== ready?.lastHeartbeatTime;
-}
-
-/** compat(0.2.0): Returns an annotation that kubelets write since 0.3.0, unless the node's kubelet is older now. */
-export const reportedAnnotation = (node: Node, key: string): string | undefined =>
-  isRolledBack(node) ? undefined : node.metadata.annotations?.[key];
-
-/** Returns the report if it is current. That of a node which is silent or rolled back is not. */
+/** Returns the report if it is current. That of a node which is silent is not. */
 export function componentReportOf(node: Node): ComponentReport | undefined {
   const ready = findCondition(node.status?.conditions, 'Ready');
   const condition = findCondition(node.status?.conditions, componentsCondition);
   if (ready === undefined || ready.status === 'Unknown' || condition === undefined) return undefined;
-  return isRolledBack(node) ? undefined : lastComponentReportOf(node);
+  return lastComponentReportOf(node);
 }

@@ -19,14 +19,13 @@ import {
   directoryRemoved,
   generationAnnotation,
   hasDeleteRequest,
-  identitiesAnnotation,
   localPathFinalizer,
   localPathObject,
   localPathRootAnnotation,
   makeRequestOf,
   volumesToDeleteAnnotation,
 } from '../../volumes/directories/rules/volume.ts';
-import { operationOf, volumeJobsAnnotation } from '../../volumes/operations/rules/operation.ts';
+import { operationOf } from '../../volumes/operations/rules/operation.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const controllers = [
@@ -417,18 +416,18 @@ t.test('a released volume that nothing will empty or delete says so', async (t) 
   await cluster.stop();
 });
 
-t.test('a local-path volume has the type that is asked for, if its node can make that', async (t) => {
+t.test('a local-path volume has the type that is asked for, in the directory that its node names', async (t) => {
   const annotationsOf = {
     plain: { [selectedNode]: 'new' },
     chosen: { [selectedNode]: 'new', volumeType: 'hostPath' },
-    mixed: { [selectedNode]: 'old' },
+    rootless: { [selectedNode]: 'bare' },
     wrong: { [selectedNode]: 'new', volumeType: 'tape' },
   };
   const cluster = await started(({ client }) => {
     client.seed(
       nodes,
-      { metadata: { name: 'old' } },
-      { metadata: { name: 'new', annotations: { [localPathRootAnnotation]: '/own', [identitiesAnnotation]: 'true' } } },
+      { metadata: { name: 'bare' } },
+      { metadata: { name: 'new', annotations: { [localPathRootAnnotation]: '/own' } } },
     );
     client.seed(storageclasses, {
       metadata: { name: 'c', annotations: { defaultVolumeType: 'local' } },
@@ -442,13 +441,12 @@ t.test('a local-path volume has the type that is asked for, if its node can make
   });
   const { items } = await cluster.client.list(persistentvolumes);
   const types = items.map(({ spec }) => `${spec.claimRef.name} ${['local', 'hostPath'].filter((type) => spec[type])}`);
-  t.same(types.sort(), ['chosen hostPath', 'mixed hostPath', 'plain local']);
+  t.same(types.sort(), ['chosen hostPath', 'plain local', 'rootless local']);
   const orders = items.map((volume) => `${volume.spec.claimRef.name} ${makeRequestOf(volume)}`);
-  t.same(orders.sort(), ['chosen 1', 'mixed 0', 'plain 1'], 'no order for a node that would leave it open');
+  t.same(orders.sort(), ['chosen 1', 'plain 1', 'rootless 1']);
   const roots = items.map(({ spec }) => (spec.local ?? spec.hostPath).path.split('/pvc-')[0]);
-  t.same(roots.sort(), ['/own', '/own', '/var/lib/balsa/local-path'], 'in the directory that its node names');
+  t.same(roots.sort(), ['/own', '/own', '/var/lib/balsa/local-path']);
   const events = (await cluster.eventTexts()).join('\n');
-  t.match(events, /FieldIgnored .*upgrade node old/);
   t.match(events, /ProvisioningFailed .*must be "local" or "hostPath"/);
 });
 
@@ -503,17 +501,11 @@ t.test('a local-path claim grows at once, or after its node has if the size is e
     t.match(events, text);
 });
 
-t.test('enforceSize is recorded on the volume; a bad value and an earlier node are refused', async (t) => {
+t.test('enforceSize is recorded on the volume, and a bad value is refused', async (t) => {
   const cluster = new TestCluster({ controllers: ['persistentvolume-binder-controller'] });
-  cluster.client.seed(nodes, { metadata: { name: 'old' } });
-  cluster.client.seed(nodes, { metadata: { name: 'new', annotations: { [volumeJobsAnnotation]: 'true' } } });
-  for (const [enforceSize, node] of [
-    ['true', 'new'],
-    ['true', 'old'],
-    ['false', 'old'],
-    ['yes', 'new'],
-  ]) {
-    const name = `${enforceSize}-${node}`;
+  cluster.client.seed(nodes, { metadata: { name: 'n' } });
+  for (const enforceSize of ['true', 'false', 'yes']) {
+    const name = `is-${enforceSize}`;
     cluster.client.seed(storageclasses, {
       metadata: { name },
       provisioner: 'balsa.io/local-path',
@@ -521,18 +513,17 @@ t.test('enforceSize is recorded on the volume; a bad value and an earlier node a
       parameters: { enforceSize },
     });
     const { metadata, spec } = claim(name, '1Gi', { storageClassName: name });
-    const annotations = { 'volume.kubernetes.io/selected-node': node };
+    const annotations = { [selectedNode]: 'n' };
     cluster.client.seed(persistentvolumeclaims, { metadata: { ...metadata, annotations }, spec });
   }
   await cluster.start();
   await cluster.advance(3);
   const { items } = await cluster.client.list(persistentvolumes);
   t.same(items.map((one) => `${one.spec.claimRef.name} ${enforcesSize(one)}`).sort(), [
-    'false-old false',
-    'true-new true',
+    'is-false false',
+    'is-true true',
   ]);
   const events = (await cluster.eventTexts()).join('\n');
-  t.match(events, /ProvisioningFailed .*node old is too old/);
   t.match(events, /ProvisioningFailed .*"true" or "false", not "yes"/);
   t.notMatch(events, /FieldIgnored/);
 });

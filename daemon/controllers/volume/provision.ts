@@ -1,6 +1,5 @@
 import { dirname } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { reportedAnnotation } from '../../apimachinery/balsa/component-report.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
@@ -29,7 +28,6 @@ import { enforceSizeAnnotation, sizeOf } from '../../volumes/directories/rules/s
 import {
   directoryOf,
   firstGeneration,
-  identitiesAnnotation,
   localPathOf,
   localPathProvisioner,
   localPathRootOf,
@@ -111,8 +109,8 @@ async function provisionLocalPath(
     const message = `${localPathProvisioner} does not support ${unsupported}: it makes directories that are empty, clones of a claim, or from a backup. Use the class of a CSI driver`;
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
   }
-  const wanted = volumeTypeOf(claim, storageClass);
-  if (wanted === undefined) {
+  const type = volumeTypeOf(claim, storageClass);
+  if (type === undefined) {
     const message =
       'the annotations volumeType of the claim and defaultVolumeType of its class must be "local" or "hostPath"';
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
@@ -130,7 +128,7 @@ async function provisionLocalPath(
   }
   const refusal =
     whyReplicasAreRefused(storageClass) ??
-    whySizeIsRefused(storageClass, node) ??
+    whySizeIsRefused(storageClass) ??
     whyMountOptionsAreRefused(storageClass.mountOptions);
   if (refusal !== undefined)
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', refusal);
@@ -141,7 +139,6 @@ async function provisionLocalPath(
     if (obstacle !== undefined) return reschedule(context, claim, obstacle);
   }
   const root = node && localPathRootOf(node);
-  const type = node === undefined || root !== undefined ? wanted : 'hostPath';
   const chosen = await chooseDirectory(context, claim, storageClass);
   if (chosen.problem !== undefined) {
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', chosen.problem);
@@ -160,13 +157,10 @@ async function provisionLocalPath(
     if ((freeBytesOf(node, directory) ?? Number.POSITIVE_INFINITY) < sizeOf(volume))
       return reschedule(context, claim, `node ${node.metadata.name} does not have enough free space in ${directory}`);
   }
-  const { operation, problem } = await firstFillOf(context.client, claim, localPathOf(volume)!, node);
+  const { operation, problem } = await firstFillOf(context.client, claim, localPathOf(volume)!);
   if (problem !== undefined)
     return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', problem);
-  const order = node &&
-    reportedAnnotation(node, identitiesAnnotation) && {
-      [makeRequestAnnotation]: String(firstGeneration),
-    };
+  const order = { [makeRequestAnnotation]: String(firstGeneration) };
   const size = classEnforcesSize(storageClass) && { [enforceSizeAnnotation]: 'true' };
   const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...size, ...order } };
   try {
@@ -175,10 +169,6 @@ async function provisionLocalPath(
     await context.client.create(persistentvolumes, operation ? withOperation(ordered, operation) : ordered);
     const message = `Successfully provisioned volume ${volume.metadata.name}`;
     context.event(persistentvolumeclaims, claim, 'Normal', 'ProvisioningSucceeded', message);
-    if (type !== wanted) {
-      const text = `The volume has the type hostPath, which backup agents skip: upgrade node ${node?.metadata.name} to get local ones`;
-      context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', text);
-    }
     if (unknownParameters !== undefined)
       context.event(persistentvolumeclaims, claim, 'Warning', 'FieldIgnored', `${unknownParameters}, without effect`);
   } catch (error) {

@@ -4,12 +4,11 @@ import { node, pod } from '../../apimachinery/testing/objects.ts';
 import { nodeProblems } from './node-conditions.ts';
 
 /** The types of the problems; faults with an exclamation mark. */
-function problemsOf({ conditions = {}, pods, stale = false, ...fields }) {
+function problemsOf({ conditions = {}, pods, ...fields }) {
   const subject = node('a', fields);
   subject.status.conditions = Object.entries({ Ready: 'True', ...conditions }).map(([type, status]) => ({
     type,
     status,
-    lastHeartbeatTime: stale && type !== 'Ready' ? 'earlier' : 'now',
   }));
   return nodeProblems(subject, pods)
     .map(({ type, isFault }) => type + (isFault ? '!' : ''))
@@ -47,7 +46,6 @@ t.test('what is a fault, and what is only told', async (t) => {
     ['PodRangeFull!', { podCIDRs: ['10.0.0.0/29'], pods: podsWith(5, 1) }],
     ['', { podCIDRs: ['10.0.0.0/29'], pods: podsWith(7) }],
     ['ComponentsDegraded!', degraded],
-    ['', { ...degraded, stale: true }],
     ['', { ...degraded, annotations: { [componentsAnnotation]: '{"total":1,"components":[null]}' } }],
   ])
     t.equal(problemsOf(fields), expected, expected);

@@ -16,9 +16,8 @@ import { Mutex } from '../../lib/mutex.ts';
 import { retry } from '../../lib/retry.ts';
 import { guarded, reportUncaught } from '../../lib/uncaught-errors.ts';
 import { freeSpaceAnnotation } from '../../volumes/directories/rules/free-space.ts';
-import { identitiesAnnotation, localPathRootAnnotation } from '../../volumes/directories/rules/volume.ts';
+import { localPathRootAnnotation } from '../../volumes/directories/rules/volume.ts';
 import type { FreeSpaceReport } from '../../volumes/entries/node/index.ts';
-import { volumeJobsAnnotation, volumeJobsVersion } from '../../volumes/operations/rules/operation.ts';
 import { drbdAnnotation } from '../../volumes/replication/rules/report.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { WatchedObjects } from '../watched-objects.ts';
@@ -191,8 +190,9 @@ export class NodeRegistration {
   #volumeAnnotations(): Record<string, string> {
     return {
       [localPathRootAnnotation]: this.#options.localPathRoot,
-      [identitiesAnnotation]: 'true',
-      [volumeJobsAnnotation]: String(volumeJobsVersion),
+      // compat(0.6.0): Without these two, that release requests no directory on this node, and gives it no volume jobs.
+      'balsa.io/local-path-identities': 'true',
+      'balsa.io/volume-jobs': '2',
     };
   }
 

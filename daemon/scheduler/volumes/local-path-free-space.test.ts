@@ -19,13 +19,12 @@ import {
   localPathObject,
   localPathRootAnnotation,
 } from '../../volumes/directories/rules/volume.ts';
-import { volumeJobsAnnotation } from '../../volumes/operations/rules/operation.ts';
 import { startScheduler } from '../scheduler.ts';
 
 const logger = createLogger('test', 'silent');
 const classes = { plain: {}, firm: { enforceSize: 'true' }, other: { path: '/other/' } };
 
-/** `free`: GiB by the directories of each disk; a number: of the only disk; null: an earlier release. */
+/** `free`: GiB by the directories of each disk; a number: of the only disk; null: no report. */
 function annotationsFor(free) {
   if (free === null) return { [localPathRootAnnotation]: '/v' };
   const disks = Object.entries<number>(typeof free === 'number' ? { '/v /other': free } : free).map(([paths, gib]) => ({
@@ -34,27 +33,20 @@ function annotationsFor(free) {
   }));
   return {
     [localPathRootAnnotation]: '/v',
-    [volumeJobsAnnotation]: 'true',
     [freeSpaceAnnotation]: JSON.stringify(disks),
   };
 }
-
-/** The kubelet of 0.2.0 renews the heartbeat of Ready, but not that of the newer condition. */
-const conditionsOf = (name) => [
-  { type: 'ComponentsDegraded', status: 'False', lastHeartbeatTime: '2026-01-01T00:00:00Z' },
-  { type: 'Ready', status: 'True', lastHeartbeatTime: `2026-01-0${name === 'rolled-back' ? 2 : 1}T00:00:00Z` },
-];
 
 /** Every pod prefers the node `liked` as much as it can. */
 async function start(t, room, volumes = []) {
   const clock = new ManualClock();
   const client = new FakeClient({ clock });
-  const status = { allocatable: { cpu: '1', memory: '1Gi', pods: '250' } };
+  const status = {
+    allocatable: { cpu: '1', memory: '1Gi', pods: '250' },
+    conditions: [{ type: 'Ready', status: 'True' }],
+  };
   for (const [name, free] of Object.entries(room))
-    client.seed(nodes, {
-      metadata: { name, annotations: annotationsFor(free) },
-      status: { ...status, conditions: conditionsOf(name) },
-    });
+    client.seed(nodes, { metadata: { name, annotations: annotationsFor(free) }, status });
   const fields = { provisioner: 'balsa.io/local-path', volumeBindingMode: 'WaitForFirstConsumer' };
   for (const [name, parameters] of Object.entries(classes))
     client.seed(storageclasses, {
@@ -111,19 +103,12 @@ const cases = [
   ['claims on one disk add up', { liked: 6, b: 9 }, ['plain:4', 'other:4'], 'b'],
   ['claims on two disks do not', { liked: { '/v': 6, '/other': 6 }, b: 9 }, ['plain:4', 'other:4'], 'liked'],
   ["a class's own disk counts", { liked: { '/v': 90, '/other': 1 }, b: 6 }, ['other:5'], 'b'],
-  ['an earlier release is not shut out', { liked: null, b: 90 }, ['plain:5'], 'liked'],
-  ['but cannot enforce a size', { liked: null, b: 90 }, ['firm:5'], 'b'],
+  ['a node without a report is not shut out', { liked: null, b: 90 }, ['plain:5'], 'liked'],
   ['an image needs more than its size', { liked: 0.35, b: 1 }, ['firm:0.25'], 'b'],
   ['a claim that is not enforced keeps no other waiting', { b: 9 }, ['plain:100', 'firm:5'], 'b'],
 ] as const;
 for (const [title, room, claims, node] of cases)
   t.test(title, async (t) => t.equal(await (await start(t, room)).place(...claims), node));
-
-t.test('a node that is rolled back enforces no size, whatever its annotations still say', async (t) => {
-  const { place } = await start(t, { 'rolled-back': 90 });
-  t.match(await place('firm:5'), /^0\/1 nodes are available/);
-  t.equal(await place('plain:5'), 'rolled-back');
-});
 
 t.test('a failing disk gets no new volume until it recovers', async (t) => {
   const { place, report } = await start(t, { liked: { '/v': 9, '/other': 'hangs' } });

@@ -14,7 +14,6 @@ import {
   localPathOf,
   localPathRootOf,
 } from '../../volumes/directories/rules/volume.ts';
-import { runsVolumeJobs } from '../../volumes/operations/rules/operation.ts';
 import {
   classEnforcesSize,
   replicatesVolumes,
@@ -33,7 +32,6 @@ const measuringMs = 30_000;
 
 const noRoom = rejection('node(s) did not have enough free storage for a volume of enforced size', true);
 const failingDisk = rejection('node(s) had a full or failing disk for a new volume', true);
-const tooOld = rejection('node(s) run a release of Balsa that cannot enforce the size of a volume', true);
 const holdsNoCopy = rejection('node(s) lack DRBD, which a replicated volume needs', true);
 const noSecondNode = rejection('a replicated volume needs a second node with enough free storage', true);
 
@@ -193,7 +191,6 @@ export class NewLocalVolumes {
     )
       return failingDisk;
     if (!claims.some((claim) => classEnforcesSize(this.#classes.get(claim)))) return undefined;
-    if (info.node === undefined || !runsVolumeJobs(info.node)) return tooOld;
     return this.demandsOn(info, claims).some(lacksFirmRoom) ? noRoom : this.#whyNotReplicatedFrom(info, claims);
   }
 

@@ -2,7 +2,6 @@
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { localPathObject, localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
-import { volumeJobsAnnotation } from '../../../daemon/volumes/operations/rules/operation.ts';
 import {
   type Replication,
   replicationAnnotation,
@@ -80,7 +79,7 @@ const device = {
   isSuspended: false,
 };
 for (const name of ['a', 'b']) {
-  const annotations = { [volumeJobsAnnotation]: '2', [drbdAnnotation]: 'true' };
+  const annotations = { [drbdAnnotation]: 'true' };
   await server.apply({ apiVersion: 'v1', kind: 'Node', metadata: { name, annotations } });
 }
 await eventually('the claim is bound', async () => (await read()).status.phase === 'Bound');

@@ -2,14 +2,13 @@ import t from 'tap';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { localPathObject } from '../../directories/rules/volume.ts';
-import { volumeJobsAnnotation } from '../../operations/rules/operation.ts';
 import { changeState } from '../rules/backup-state.ts';
 import { requestBackup } from './request-backup.ts';
 
 t.test('only the users of a namespace that blocks an overdue prune are refused a backup', async (t) => {
   const client = new FakeClient();
   client.seed(nodes, {
-    metadata: { name: 'a', annotations: { [volumeJobsAnnotation]: '1' } },
+    metadata: { name: 'a' },
     status: { conditions: [{ type: 'Ready', status: 'True' }] },
   });
   for (const namespace of ['busy', 'other']) {

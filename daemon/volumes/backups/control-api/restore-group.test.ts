@@ -3,7 +3,7 @@ import { VolumeBackup } from '../../../../proto/generated/balsa/control/v1/backu
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { localPathObject } from '../../directories/rules/volume.ts';
-import { operationOf, volumeJobsAnnotation, withoutOperation } from '../../operations/rules/operation.ts';
+import { operationOf, withoutOperation } from '../../operations/rules/operation.ts';
 import { changeVolume, requestOperation } from '../../operations/rules/operation-writes.ts';
 import { requestGroupRestore } from './restore-group.ts';
 
@@ -13,7 +13,7 @@ const names = ['table', 'wal'];
 function setUp() {
   const client = new FakeClient();
   client.seed(nodes, {
-    metadata: { name: 'a', annotations: { [volumeJobsAnnotation]: '1' } },
+    metadata: { name: 'a' },
     status: { conditions: [{ type: 'Ready', status: 'True' }] },
   });
   for (const name of names) {

@@ -5,7 +5,7 @@ import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { freeSpaceAnnotation } from '../../directories/rules/free-space.ts';
 import { localPathObject } from '../../directories/rules/volume.ts';
 import { cancelOperation } from '../../operations/control-api/operations.ts';
-import { operationOf, volumeJobsAnnotation } from '../../operations/rules/operation.ts';
+import { operationOf } from '../../operations/rules/operation.ts';
 import { changeVolume, withOperation } from '../../operations/rules/operation-writes.ts';
 import { latestOf, othersBeside, requireNoChoice, whyNoBackup } from './choose-backup.ts';
 import { requestRestore } from './restore.ts';
@@ -17,7 +17,7 @@ function setUp() {
   const client = new FakeClient();
   const disks = JSON.stringify([{ directories: ['/a'], freeBytes: 2 ** 20 }]);
   client.seed(nodes, {
-    metadata: { name: 'a', annotations: { [volumeJobsAnnotation]: '1', [freeSpaceAnnotation]: disks } },
+    metadata: { name: 'a', annotations: { [freeSpaceAnnotation]: disks } },
     status: { conditions: [{ type: 'Ready', status: 'True' }] },
   });
   const claimOf = (name: string) => ({ metadata: { namespace, name, uid: name }, spec: { volumeName: 'pvc-1' } });

@@ -40,8 +40,6 @@ export interface AgentBackupOptions {
     readonly secret: string;
     /** The CA of the API servers. */
     readonly caCert: string;
-    /** compat(0.3.0): A node of release 0.3.0 reaches the gateway at this port of its loopback address. */
-    readonly relayPort: number;
   };
 }
 
@@ -90,7 +88,8 @@ function inputFor(
   return {
     isBehindGateway: true,
     repository: {
-      location: `rest:https://node:${issueToken(gateway.secret, grant)}@127.0.0.1:${gateway.relayPort}${gatewayPath}`,
+      // The node fills in the port of its relay.
+      location: `rest:https://node:${issueToken(gateway.secret, grant)}@127.0.0.1:0${gatewayPath}`,
       password: repository.password,
       env: Object.fromEntries(Object.entries(repository.env).filter(([name]) => tuningVariable.test(name))),
       caCert: gateway.caCert,
@@ -135,7 +134,7 @@ export async function prepareAgentBackup(
       generation,
       operation: operation.id,
       group: operation.group?.length.toString(),
-      consistency: operation.group && !result.knowsGroups && consistency !== 'Stopped' ? 'Live' : consistency,
+      consistency,
       usedBytes: /^\d{1,18}$/.exec(stored.usedBytes ?? '')?.[0],
       storedIn: key.folder,
       storedAs: stored.id,

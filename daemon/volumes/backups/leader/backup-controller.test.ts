@@ -15,13 +15,7 @@ import { silentLogger as logger } from '../../../controllers/testing/test-cluste
 import { metrics } from '../../../lib/metrics/metrics.ts';
 import { ManualClock } from '../../../lib/testing/manual-clock.ts';
 import { localPathObject, volumeMissing } from '../../directories/rules/volume.ts';
-import {
-  backupSource,
-  operationOf,
-  outcomesAnnotation,
-  outcomesOf,
-  volumeJobsAnnotation,
-} from '../../operations/rules/operation.ts';
+import { backupSource, operationOf, outcomesAnnotation, outcomesOf } from '../../operations/rules/operation.ts';
 import { changeVolume, finished, requestOperation, withOperation } from '../../operations/rules/operation-writes.ts';
 import { ResticError } from '../restic/errors.ts';
 import { readState, stateKey } from '../rules/backup-state.ts';
@@ -30,7 +24,6 @@ import { BackupController } from './backup-controller.ts';
 import { backupStatuses } from './backup-report.ts';
 import { VolumeRepositoriesFailed } from './each-repository.ts';
 import { backupsInUse } from './prune.ts';
-import { missedRun } from './run-watch.ts';
 import { withContents } from './volume-record.ts';
 
 const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000];
@@ -56,8 +49,7 @@ class Lab {
   constructor(t, volumes, text = 'schedule: 1h') {
     this.config = parseBackupConfig(`repository: /r\npassword: p\n${text}`);
     const ready = { conditions: [{ type: 'Ready', status: 'True' }] };
-    for (const name of ['n1', 'n2'])
-      this.client.seed(nodes, { metadata: { name, annotations: { [volumeJobsAnnotation]: '1' } }, status: ready });
+    for (const name of ['n1', 'n2']) this.client.seed(nodes, { metadata: { name }, status: ready });
     for (const [name, node] of Object.entries(volumes)) this.addVolume(name, node);
     t.teardown(() => this.stop());
   }
@@ -199,9 +191,7 @@ t.test('a round backs up one volume at a time on each node, then saves the snaps
 
   await lab.stop();
   lab.timers.advance(7 * day);
-  t.match(await missedRun(lab.client, lab.config.schedule, lab.clock), /has begun no backups since 2026-01-01T01/);
   await lab.start();
-  t.equal(await missedRun(lab.client, lab.config.schedule, lab.clock), undefined);
   t.same(await lab.finishAll(), ['a', 'b', 'c'], 'missed times are made up, once');
   t.same(lab.calls.slice(6), ['snapshot', 'prune', 'check 2/10']);
 });

@@ -4,7 +4,7 @@
 import { isNodeReady } from '../../../apimachinery/conditions.ts';
 import { controlPlaneLabel } from '../../../apimachinery/node-roles.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
-import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
 import { BackupScheduler, nextRunAt, pollMs } from '../../../client/backup-scheduler.ts';
@@ -13,7 +13,7 @@ import type { Informer, SharedInformers } from '../../../client/informer.ts';
 import type { BackupConfig } from '../../../config/backup-config.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { outcomesOf, runsVolumeJobs } from '../../operations/rules/operation.ts';
+import { outcomesOf } from '../../operations/rules/operation.ts';
 import { bypassesGateway } from '../restic/storage/backends.ts';
 import { type BackupState, changeState, readState, withNewRun } from '../rules/backup-state.ts';
 import { describeOverduePrune, isPruneOverdue, withPruneBlockers } from '../rules/overdue-prune.ts';
@@ -35,8 +35,6 @@ export interface BackupControllerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
 }
-
-const readinessOf = (node: Node): string => `${isNodeReady(node)} ${runsVolumeJobs(node)}`;
 
 /** Runs the scheduled backups, on the leader. */
 export class BackupController {
@@ -83,7 +81,7 @@ export class BackupController {
     this.#subscriptions = [
       volumes.addHandler({ onAdd: wake, onUpdate: onVolume, onDelete: wake }),
       claims.addHandler({ onUpdate: wake }),
-      allNodes.addHandler({ onUpdate: (node, old) => void (readinessOf(node) !== readinessOf(old) && wake()) }),
+      allNodes.addHandler({ onUpdate: (node, old) => void (isNodeReady(node) !== isNodeReady(old) && wake()) }),
       publishBackupMetrics(() => this.report()),
     ];
     wake();

@@ -63,7 +63,7 @@ async function recordRestore({ client, volume, operation }: StepContext, backup:
 
 /** Only a running pod shows which of its files are outside the volume. `staying` says why a pod was not stopped. */
 async function examineAndStopPods(context: StepContext, claim: PersistentVolumeClaim | undefined) {
-  // compat(0.4.0): A node of release 0.4.0 refuses this job.
+  // This job fails if it cannot read the directory. The backup's own job then opens it, or says why it cannot.
   const missed = (await context.runJob(context.operation.source.node, 'find-missed-paths').catch((error: unknown) => {
     if (!(error instanceof StepFailed)) throw error;
   })) as BackupResult['missed'];
@@ -105,10 +105,9 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
   const runBackup = await prepare(options, context, facts);
   const { staying, missed } = operation.stopsPods ? await examineAndStopPods(context, claim) : {};
   const result = await runBackup({ facts, now: Date.now(), acceptsLive: asked === 'Live' });
-  const isApart = operation.group !== undefined && !result.knowsGroups && result.consistency !== 'Stopped';
   const lacks =
     claim === undefined ? [] : await recordContents(context, { ...result, missed: missed ?? result.missed }, claim);
-  const isUnwantedLive = (result.consistency === 'Live' || isApart) && asked !== 'Live';
+  const isUnwantedLive = result.consistency === 'Live' && asked !== 'Live';
   const warning = isUnwantedLive ? liveCopyWarning(result, { namespace, name }) : undefined;
   const longFreeze = isUnwantedLive ? undefined : longFreezeWarning(result, { namespace, name });
   if (longFreeze !== undefined) context.warn('LongFreeze', longFreeze);
@@ -117,7 +116,6 @@ async function backUp(options: BackupStepOptions, context: StepContext): Promise
     ...lacks,
     warning,
     longFreeze,
-    isApart && "the node's release backs the claims of a pod up one by one: upgrade it",
     claim && asked === undefined && badConsistencyNote,
     claim && claimMetadataNote(claim),
     staying,

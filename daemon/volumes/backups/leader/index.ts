@@ -2,6 +2,5 @@
 export { BackupController } from './backup-controller.ts';
 export { backupStatuses } from './backup-report.ts';
 export { resticActions } from './repository-actions.ts';
-export { type BackupRunWatch, watchBackupRuns } from './run-watch.ts';
 export { backUpTrash } from './trash-backups.ts';
 export { tryRepository } from './try-repository.ts';

@@ -28,7 +28,7 @@ export interface ResticActionsOptions
 }
 
 /**
- * compat(0.3.0): Whether release 0.3.0 may have given agents the repository's password. That release has used the
+ * Whether release 0.3.0 may have given agents the repository's password. That release has used the
  * repository if a backup has no sequence number. Every agent of the cluster then counts, even one without backups,
  * because a restore to an agent left no trace in the repository.
  */

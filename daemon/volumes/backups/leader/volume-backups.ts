@@ -13,13 +13,7 @@ import { backoffMs } from '../../../lib/backoff.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/errors.ts';
 import { isMissing, isUnmade, localPathOf } from '../../directories/rules/volume.ts';
-import {
-  describeOperation,
-  fillsNewVolume,
-  operationOf,
-  outcomesOf,
-  runsVolumeJobs,
-} from '../../operations/rules/operation.ts';
+import { describeOperation, fillsNewVolume, operationOf, outcomesOf } from '../../operations/rules/operation.ts';
 import { changeVolume, requestOperation } from '../../operations/rules/operation-writes.ts';
 import { clockToleranceMs } from '../restic/backup-order.ts';
 import { scheduleUser } from '../restic/backups.ts';
@@ -305,7 +299,6 @@ export class VolumeBackups {
     const node = this.#options.nodes.get(name);
     if (node === undefined) return `node ${name} is gone: restore the volume on another, or delete the claim`;
     if (!isNodeReady(node)) return `node ${name} is not Ready`;
-    if (!runsVolumeJobs(node)) return `the balsad of node ${name} is too old for backups: upgrade it`;
     return isMissing(volume) ? `the volume is missing on node ${name}: see balsactl status` : undefined;
   }
 

@@ -1,5 +1,5 @@
 // Orders a repository's backups by sequence number, and traces them through the cluster's incarnations: each restore of
-// the cluster begins a new incarnation. compat(0.3.0): Backups of release 0.3.0 have no sequence number, and only they
+// the cluster begins a new incarnation. Backups of release 0.3.0 have no sequence number, and only they
 // are ordered by time.
 //
 // A backup's tag `sequence` is higher than those of its volume's backups and of the cluster's

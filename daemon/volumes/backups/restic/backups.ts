@@ -59,7 +59,7 @@ const tagNames = {
 
 /**
  * The kind of an entry: a snapshot of the main repository that stands for a backup in a volume's repository. It is listed as a
- * `volume`. compat(0.3.0): Its tag differs so that release 0.3.0 does not restore it as one.
+ * `volume`.
  */
 export const entryKind = 'volume-entry';
 

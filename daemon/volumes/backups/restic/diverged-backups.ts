@@ -24,7 +24,7 @@ export interface PlaceInLine {
   readonly missed: Backup | undefined;
 }
 
-/** compat(0.4.0): Backups of earlier releases are in the first line, and say nothing of what they follow. */
+/** Backups from before 0.5.0 are in the first line, and say nothing of what they follow. */
 const isTracked = ({ follows }: Backup): boolean => follows !== undefined;
 
 /** Two clones share a schedule, so each may follow the same backup before it can see the other's. */

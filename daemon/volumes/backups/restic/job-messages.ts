@@ -40,13 +40,13 @@ export interface BackupResult {
   readonly id: string;
   readonly consistency: string;
   readonly notes: readonly string[];
-  /** compat(0.3.0): Absent from release 0.3.0, which backs each volume of a group up at a moment of its own. */
-  readonly knowsGroups?: boolean;
+  /** compat(0.6.0): Without it, a leader of that release takes the backup of a group for a live copy. */
+  readonly knowsGroups?: true;
   /** Absent if the node has not counted. */
   readonly count?: FileCount | undefined;
   /** Absent if the node has not looked, as when no pod runs. */
   readonly missed?: readonly MissedPath[] | undefined;
-  /** The earlier backups that the volume's disk remembers. Absent if it does not remember this one, as up to release 0.4.0. */
+  /** The earlier backups that the volume's disk remembers. Absent if it does not remember this one. */
   readonly remembered?: readonly string[] | undefined;
   readonly frozenMs?: number | undefined;
   /** Only after a live copy or a long freeze. */

@@ -41,7 +41,7 @@ export interface BackupState extends Readonly<Partial<Record<TaskName, TaskState
   readonly locations?: readonly string[];
   /** restic's ID of the repository that the other fields describe. */
   readonly repository?: string;
-  /** compat(0.3.0): Release 0.3.0 has given agents the password of this repository. */
+  /** Release 0.3.0 has given agents the password of this repository. */
   readonly isKnownToAgents?: boolean;
   readonly firstRoundAt?: number;
   /** The start time of the current backup run, which is also its ID. */

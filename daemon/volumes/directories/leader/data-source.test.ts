@@ -7,8 +7,7 @@ import { firstFillOf } from './data-source.ts';
 const target = { volume: 'pvc-1', node: 'n1', path: '/volumes/pvc-1_shop_data' };
 const metadata = { namespace: 'shop', name: 'data', annotations: { [sourceBackupAnnotation]: '0123abcd' } };
 
-const firstFillWith = (spec: PersistentVolumeClaim['spec']) =>
-  firstFillOf({} as ApiClient, { metadata, spec }, target, undefined);
+const firstFillWith = (spec: PersistentVolumeClaim['spec']) => firstFillOf({} as ApiClient, { metadata, spec }, target);
 
 t.test('a claim gets the backup that its annotation names instead of the files of its data source', async (t) => {
   const { operation } = await firstFillWith({ dataSource: { kind: 'PersistentVolumeClaim', name: 'original' } });

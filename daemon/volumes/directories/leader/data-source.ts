@@ -1,9 +1,9 @@
 // Where the first files of a new local-path volume come from.
 import { unlessNotFound } from '../../../apimachinery/api-error.ts';
-import type { Node, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
+import type { PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
-import { backupNamedBy, runsVolumeJobs, type VolumeOperation } from '../../operations/rules/operation.ts';
+import { backupNamedBy, type VolumeOperation } from '../../operations/rules/operation.ts';
 import { newOperationId } from '../../operations/rules/operation-writes.ts';
 import { isTrashId } from '../../trash/rules/trash.ts';
 import { firstGeneration, type LocalPath, localPathOf } from '../rules/volume.ts';
@@ -34,7 +34,6 @@ export async function firstFillOf(
   client: ApiClient,
   claim: PersistentVolumeClaim,
   target: LocalPath,
-  node: Node | undefined,
 ): Promise<{ readonly operation?: VolumeOperation; readonly problem?: string }> {
   // Velero restores a claim with its annotations but without its data source, and then writes the files itself.
   // The files of an older backup, which an annotation may still name, must not be mixed in.
@@ -42,8 +41,6 @@ export async function firstFillOf(
 
   const [backup, cloned] = [backupNamedBy(claim), clonedClaimOf(claim)];
   if (backup === undefined && cloned === undefined) return {};
-  if (node !== undefined && !runsVolumeJobs(node))
-    return { problem: `the balsad of node ${target.node} is too old to fill a volume: upgrade it` };
   const first = {
     id: newOperationId(),
     step: 'Fill',

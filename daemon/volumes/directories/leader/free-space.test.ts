@@ -7,7 +7,6 @@ import {
 } from '../../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../../apimachinery/volume-match.ts';
 import { TestCluster } from '../../../controllers/testing/test-cluster.ts';
-import { volumeJobsAnnotation } from '../../operations/rules/operation.ts';
 import { classPathsAnnotation, freeSpaceAnnotation } from '../rules/free-space.ts';
 
 const localClass = (name: string, parameters: object) => ({
@@ -20,7 +19,7 @@ const localClass = (name: string, parameters: object) => ({
 async function start(t) {
   const cluster = new TestCluster({ controllers: ['persistentvolume-binder-controller'] });
   const room = JSON.stringify([{ directories: ['/disk'], freeBytes: 2 ** 30 }]);
-  const annotations = { [freeSpaceAnnotation]: room, [volumeJobsAnnotation]: 'true' };
+  const annotations = { [freeSpaceAnnotation]: room };
   cluster.client.seed(nodes, { metadata: { name: 'new', annotations } }, { metadata: { name: 'old' } });
   cluster.client.seed(storageclasses, localClass('firm', { path: '/disk', enforceSize: 'true' }));
   await cluster.start();

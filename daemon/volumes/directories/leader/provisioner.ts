@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../../apimachinery/volume-match.ts';
 import { asFileBacked } from '../../operations/rules/conversion.ts';
-import { backupNamedBy, runsVolumeJobs } from '../../operations/rules/operation.ts';
+import { backupNamedBy } from '../../operations/rules/operation.ts';
 import { replicasParameter, seededAt, withReplication } from '../../replication/rules/record.ts';
 import { enforceSizeParameter } from '../rules/size.ts';
 import {
@@ -33,16 +33,11 @@ export function describeUnknownParameters(storageClass: StorageClass): string | 
   return `${localPathProvisioner} has only the parameters "${known.join('", "')}", and the class has ${unknown.join(', ')}`;
 }
 
-/** Why the class's `enforceSize` cannot be honoured on the node; undefined if it can. */
-export function whySizeIsRefused({ parameters }: StorageClass, node: Node | undefined): string | undefined {
+/** Why the class's `enforceSize` is invalid, if it is. */
+export function whySizeIsRefused({ parameters }: StorageClass): string | undefined {
   const value = parameters?.[enforceSizeParameter] ?? 'false';
-  if (value === 'false') return undefined;
-  if (value !== 'true')
-    return `the parameter ${enforceSizeParameter} of the class must be "true" or "false", not ${JSON.stringify(value)}`;
-  // A node that runs volume jobs can also enforce sizes, because both came with the same release.
-  return node === undefined || runsVolumeJobs(node)
-    ? undefined
-    : `the balsad of node ${node.metadata.name} is too old to enforce a size: upgrade it`;
+  if (value === 'true' || value === 'false') return undefined;
+  return `the parameter ${enforceSizeParameter} of the class must be "true" or "false", not ${JSON.stringify(value)}`;
 }
 
 /** Returns a new volume with the record of its first copy. The replication controller adds the second. */

@@ -239,18 +239,10 @@ t.test('a volume of an earlier release is used where no identity can be written'
   t.equal(generationOf(await read()), 0);
 });
 
-t.test('with servers of an earlier release, a volume is made once too', async (t) => {
-  const { client, guard, provision, unmount, mount } = setUp(t);
-  const { read, admit } = provision('pvc-1');
-  client.patch = () => Promise.reject(apiError('Forbidden', 'no relationship found'));
-  await admit(firstPod);
-  await t.resolves(admit(laterPod));
-  unmount();
+t.test('a volume without an order is not made, even for its first pod', async (t) => {
+  const { path, admit } = setUp(t).provision('pvc-1');
   await t.rejects(admit(firstPod), /does not exist/);
-  mount();
-  delete client.patch;
-  await guard.checkAll();
-  t.equal(generationOf(await read()), 1, 'reported after their upgrade');
+  t.notOk(existsSync(path));
 });
 
 t.test('a new volume waits for the disk of its neighbours', async (t) => {

@@ -13,7 +13,7 @@
 //
 // From then on, the directory is the volume only beside an identity of at least the API's
 // generation. Otherwise the volume gets `status.reason: VolumeMissing`. This is checked before each
-// container starts, and periodically by `checkAll`. A directory of an earlier release has no
+// container starts, and periodically by `checkAll`. A directory from before 0.3.0 has no
 // identity and no generation, and is given both.
 
 import { isApiError } from '../../../apimachinery/api-error.ts';
@@ -86,18 +86,8 @@ interface Outcome {
 }
 
 /**
- * compat(0.2.0): The one exception to the rule of a request. Servers of earlier releases do not
- * request a directory's creation. There, a volume is new to a pod that it was provisioned for and
- * that has not started.
- */
-const isFirstConsumer = (pod: Pod | undefined, { metadata }: PersistentVolume): boolean =>
-  pod !== undefined &&
-  !hasStarted(pod) &&
-  Date.parse(pod.metadata.creationTimestamp ?? '') <= Date.parse(metadata.creationTimestamp ?? '');
-
-/**
- * compat(0.2.0): A node that ran an earlier release leaves the creation request open. Only an ephemeral container adds a volume to a
- * pod that has started.
+ * An open request does not prove that a volume is new: a pod of 0.2.0 or earlier has used its volume and left the request.
+ * Only an ephemeral container adds a volume to a pod that has started.
  */
 const hasUsedItsVolumes = (pod: Pod | undefined): boolean =>
   pod !== undefined && hasStarted(pod) && !pod.spec.ephemeralContainers?.length;
@@ -107,7 +97,8 @@ export const isNew = (volume: PersistentVolume, found: VolumeOnDisk, isUsed: boo
   !isUsed &&
   found.generation === 0 &&
   generationOf(volume) === 0 &&
-  (makeRequestOf(volume) === firstGeneration ? !hasUsedItsVolumes(pod) : isFirstConsumer(pod, volume));
+  makeRequestOf(volume) === firstGeneration &&
+  !hasUsedItsVolumes(pod);
 
 /** An administrator's PersistentVolume may name an orphaned directory that is file-backed. */
 async function openReused(volume: PersistentVolume, signal?: AbortSignal): Promise<undefined> {
@@ -324,10 +315,7 @@ export class LocalPathGuard {
     return { generation };
   }
 
-  /**
-   * compat(0.2.0): Writes the identity file for a volume of an earlier release, or one that was copied. Its pod also runs if the disk
-   * is full or read-only.
-   */
+  /** Writes the identity file of a volume that has none, or that was copied. Its pod also runs if the disk is full or read-only. */
   async #adopt(local: LocalPath, found: VolumeOnDisk): Promise<Outcome> {
     const generation = Math.max(found.generation, firstGeneration);
     try {
@@ -352,10 +340,8 @@ export class LocalPathGuard {
     try {
       await client.patch(persistentvolumes, { name: local.volume }, patch, { type: 'merge', subresource: 'status' });
     } catch (err) {
-      // compat(0.2.0): Servers of earlier releases refuse the report; it is repeated until they are upgraded.
-      const isRefused = isApiError(err, 'Forbidden');
-      if (!isRefused && makeRequestOf(volume) > 0 && outcome.problem === undefined) throw err;
-      logger[isRefused || isApiError(err, 'Conflict') ? 'debug' : 'warn']({ err, ...local }, 'cannot report a volume');
+      if (makeRequestOf(volume) > 0 && outcome.problem === undefined) throw err;
+      logger[isApiError(err, 'Conflict') ? 'debug' : 'warn']({ err, ...local }, 'cannot report a volume');
     }
   }
 

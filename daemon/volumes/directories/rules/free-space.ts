@@ -2,7 +2,6 @@
 // annotation, and the scheduler ranks the nodes by it before it scores them. Nodes may not read
 // StorageClasses, so the binder gives them the classes' paths in another annotation.
 import { isAbsolute, resolve } from 'node:path';
-import { isRolledBack } from '../../../apimachinery/balsa/component-report.ts';
 import type { Node } from '../../../apimachinery/types/core-v1.ts';
 import { ownersPathOf } from './volume.ts';
 
@@ -42,10 +41,9 @@ const isDisk = ({ directories, freeBytes, fault = '' }: DiskFreeSpace): boolean 
   fault.length < 100 &&
   freeBytes >= 0;
 
-/** Returns the disks that a node reports. compat(0.2.0): Undefined for a node of an earlier release, which reports none. */
+/** Returns the disks that a node reports. Undefined until its first report. */
 export function disksOf(node: Node): readonly DiskFreeSpace[] | undefined {
-  if (!parsedDisks.has(node))
-    parsedDisks.set(node, isRolledBack(node) ? undefined : listIn(node, freeSpaceAnnotation, isDisk));
+  if (!parsedDisks.has(node)) parsedDisks.set(node, listIn(node, freeSpaceAnnotation, isDisk));
   return parsedDisks.get(node);
 }
 

@@ -29,11 +29,6 @@ export const generationAnnotation = 'balsa.io/directory-generation';
 export const firstGeneration = 1;
 /** `status.reason` of a volume that its node does not find. */
 export const volumeMissing = 'VolumeMissing';
-/**
- * Annotation of a Node whose release acts on `makeRequestAnnotation`. A node of an earlier release would never remove
- * that request.
- */
-export const identitiesAnnotation = 'balsa.io/local-path-identities';
 /** Annotation of a Node, which may not list volumes: the names of the volumes that it is to delete, separated by commas. */
 export const volumesToDeleteAnnotation = 'balsa.io/volumes-to-delete';
 /** Annotation of a Node: a JSON list of its volume directories that have no PersistentVolume. */
@@ -44,10 +39,7 @@ export const orphanGenerationsAnnotation = 'balsa.io/orphaned-volume-generations
 /** Annotation of a Node: where its volumes go unless their class names a `path`. */
 export const localPathRootAnnotation = 'balsa.io/local-path-root';
 
-/**
- * Returns the node's default directory for volumes. compat(0.1.0): Undefined for a node of release 0.1.0. Such a node
- * also creates directories only for `hostPath` volumes, not for `local` ones.
- */
+/** Returns the node's default directory for volumes, if its kubelet has named one. */
 export function localPathRootOf({ metadata }: Node): string | undefined {
   const root = metadata.annotations?.[localPathRootAnnotation] ?? '';
   return isAbsolute(root) ? root : undefined;

@@ -1,14 +1,13 @@
 import t from 'tap';
 import { ConvertRequest } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
 import { startTestingServer } from '../../../api/testing/server.ts';
-import { controlPlaneLabel } from '../../../apimachinery/node-roles.ts';
 import {
   nodes,
   persistentvolumeclaims,
   persistentvolumes,
   serviceaccounts,
 } from '../../../apimachinery/types/resources.ts';
-import { operationOf, volumeJobsAnnotation, withoutOperation } from '../rules/operation.ts';
+import { operationOf, withoutOperation } from '../rules/operation.ts';
 import { changeVolume, requestOperation } from '../rules/operation-writes.ts';
 import { requestConversion } from './convert.ts';
 import { objectMakers } from './testing/objects.ts';
@@ -54,10 +53,6 @@ t.test('a refused conversion begins on no claim', async (t) => {
   for (const size of ['big', '-1Gi', '0']) await t.rejects(convert('one', { size }), /takes a quantity/);
   await t.rejects(convert('one'), /no controller would create pod default\/bare/);
 
-  await addNode('server');
-  const metadata = { labels: { [controlPlaneLabel]: '' }, annotations: { [volumeJobsAnnotation]: 'true' } };
-  await client.patch(nodes, { name: 'server' }, { metadata }, merge);
-  await t.rejects(convert('one', { force: true }), /node server is too old/);
   await client.patch(nodes, { name: 'a' }, { spec: { unschedulable: true } }, merge);
   await t.rejects(convert('one', { force: true }), /node a is cordoned/);
   await requestOperation(client, 'pvc-two', { type: 'Backup', orderedBy: 'test' });

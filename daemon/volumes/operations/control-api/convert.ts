@@ -10,7 +10,6 @@ import {
 import { apiError } from '../../../apimachinery/api-error.ts';
 import { claimsOf, podsUsing } from '../../../apimachinery/claim-users.ts';
 import type { Identity } from '../../../apimachinery/identity.ts';
-import { controlPlaneLabel } from '../../../apimachinery/node-roles.ts';
 import { keyOf } from '../../../apimachinery/object-key.ts';
 import type { Node, Pod } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../../apimachinery/types/resources.ts';
@@ -25,7 +24,7 @@ import { isReplicated, replicationOf } from '../../replication/rules/record.ts';
 import { whyNodeHoldsNoCopy } from '../../replication/rules/report.ts';
 import { isConverted } from '../rules/conversion.ts';
 import { whyNodeTakesNoVolume } from '../rules/move-target.ts';
-import { convertsVolumes, operationOf, outcomesOf } from '../rules/operation.ts';
+import { operationOf, outcomesOf } from '../rules/operation.ts';
 import { newOperationId, type OperationSpec, operationFor, requestOperation } from '../rules/operation-writes.ts';
 import { type LocalClaim, localClaim, requireAllowed, requireReadyNode } from './claims.ts';
 import { goesWithPod } from './move.ts';
@@ -108,11 +107,6 @@ async function requireCapableNode(client: ApiClient, name: string) {
   const node = await requireReadyNode(client, name);
   const problem = whyNodeTakesNoVolume(node);
   if (problem !== undefined) throw refusal(problem);
-
-  // compat(0.4.0): A node or a leader of that release takes a volume that is being converted for an idle one.
-  const servers = await client.list(nodes, { labelSelector: controlPlaneLabel });
-  const old = [node, ...servers.items].find((each) => !convertsVolumes(each));
-  if (old !== undefined) throw refusal(`the balsad of node ${old.metadata.name} is too old for this: upgrade it`);
   return node;
 }
 
@@ -177,7 +171,6 @@ export async function requestConversion(
   return { conversions, pods: [...stopping].map(({ metadata }) => metadata.name ?? '') };
 }
 
-/** This is a method of its own, because an older server would ignore a new field of `ConvertRequest`. */
 export async function setReplicas(client: ApiClient, caller: Identity, { conversion, replicas }: SetReplicasRequest) {
   if (conversion === undefined) throw refusal('name a claim');
   if (replicas !== 1 && replicas !== 2) throw refusal('a volume has 1 or 2 replicas');

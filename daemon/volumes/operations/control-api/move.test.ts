@@ -30,10 +30,8 @@ await Promise.all([addNode('a'), addNode('b'), addClaim('idle')]);
 t.test('a node that cannot take a volume is refused', async (t) => {
   await addNode('down', { ready: 'False' });
   await addNode('cordoned', { spec: { unschedulable: true } });
-  await addNode('old', { isOld: true });
   await t.rejects(move(['idle'], 'down'), /node down is not Ready/);
   await t.rejects(move(['idle'], 'cordoned'), /node cordoned is cordoned/);
-  await t.rejects(move(['idle'], 'old'), /node old is too old/);
   await t.rejects(move(['idle'], 'absent'), /not found/);
   await t.rejects(move(['idle'], 'b', {}, { name: 'someone', groups: [] }), /cannot update/);
   t.match(await move(['idle'], 'a'), [{ id: /^$/, message: 'it is on node a already' }]);

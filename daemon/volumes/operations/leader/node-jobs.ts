@@ -71,7 +71,6 @@ async function poll(kubelets: Kubelets, node: string, request: JobRequest, signa
       maxBytes: maxReplyBytes,
       signal,
     });
-    if (code === 404) return { state: 'Failed', error: 'its balsad is too old for this: upgrade it' };
     if (code !== 200) throw new Error(text.slice(0, 200));
     return JSON.parse(text);
   } catch (cause) {

@@ -53,10 +53,7 @@ async function undo(context: StepContext): Promise<undefined> {
   await runJob(target.node, 'undo');
 }
 
-/**
- * No pod is stopped until every volume of the group has its new files. compat(0.4.0): A restore waits here, and not in
- * a step `Filled`, because a node of that release ignores a restore that is in such a step.
- */
+/** No pod is stopped until every volume of the group has its new files. A restore has no step `Filled`, so it waits here. */
 async function stop(context: StepContext): Promise<undefined> {
   if (context.operation.type === 'Restore') await waitForGroup(context);
   return stopPods(context);

@@ -9,13 +9,9 @@ import { parseQuantity } from '../../../apimachinery/quantity.ts';
 import { addUsage, specAmounts, type Usage } from '../../../apimachinery/quota-usage.ts';
 import { repellingEffects, untoleratedTaint } from '../../../apimachinery/taints.ts';
 import type { Namespace, Node, Pod, PodAffinityTerm } from '../../../apimachinery/types/core-v1.ts';
-import { runsVolumeJobs } from './operation.ts';
 
-export function whyNodeTakesNoPart(node: Node): string | undefined {
-  const { name } = node.metadata;
-  if (!isNodeReady(node)) return `node ${name} is not Ready`;
-  return runsVolumeJobs(node) ? undefined : `the balsad of node ${name} is too old for this: upgrade it`;
-}
+export const whyNodeTakesNoPart = (node: Node): string | undefined =>
+  isNodeReady(node) ? undefined : `node ${node.metadata.name} is not Ready`;
 
 export function whyNodeTakesNoVolume(node: Node): string | undefined {
   const { name } = node.metadata;

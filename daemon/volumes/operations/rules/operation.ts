@@ -1,8 +1,7 @@
 // Backups, restores, clones and moves of local-path volumes. docs/internals/volumes.md has the protocol.
 
 import { basename, dirname, isAbsolute, join } from 'node:path';
-import { reportedAnnotation } from '../../../apimachinery/balsa/component-report.ts';
-import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { generationAnnotation, type LocalPath, localPathObject, localPathOf } from '../../directories/rules/volume.ts';
 import { withRecordAfter } from '../../replication/rules/operations.ts';
 import { pointedAtPrimary } from '../../replication/rules/primary.ts';
@@ -16,10 +15,6 @@ export const operationAnnotation = 'balsa.io/volume-operation';
 export const outcomesAnnotation = 'balsa.io/finished-volume-operations';
 /** Annotation of a Node: a JSON list of the directories that ended operations have left on it. */
 export const leftoversAnnotation = 'balsa.io/volume-leftovers';
-/** Annotation of a Node whose release runs the jobs of operations. */
-export const volumeJobsAnnotation = 'balsa.io/volume-jobs';
-/** Its value. compat(0.4.0): Releases that cannot convert a volume write "true". */
-export const volumeJobsVersion = 2;
 
 /** The group and kind with which a claim's `dataSourceRef` names a backup by its ID. The API serves no objects of this kind. */
 export const backupSource = { apiGroup: 'balsa.io', kind: 'VolumeBackup' } as const;
@@ -161,10 +156,6 @@ export function backupNamedBy({ metadata, spec }: PersistentVolumeClaim): string
   const { apiGroup, kind, name } = spec.dataSourceRef ?? {};
   return apiGroup === backupSource.apiGroup && kind === backupSource.kind ? name : undefined;
 }
-
-export const runsVolumeJobs = (node: Node): boolean => reportedAnnotation(node, volumeJobsAnnotation) !== undefined;
-
-export const convertsVolumes = (node: Node): boolean => Number(reportedAnnotation(node, volumeJobsAnnotation)) >= 2;
 
 /** Returns the volume with the size and the backing that the operation's new files get. */
 export function volumeAfter(volume: PersistentVolume, operation: VolumeOperation): PersistentVolume {

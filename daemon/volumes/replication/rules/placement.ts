@@ -1,8 +1,6 @@
 // Which classes ask for two copies, and which nodes can take one. The scheduler, the provisioner and the leader agree on this.
 
-import { reportedAnnotation } from '../../../apimachinery/balsa/component-report.ts';
 import { isNodeReady } from '../../../apimachinery/conditions.ts';
-import { controlPlaneLabel } from '../../../apimachinery/node-roles.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
 import { allowsNode } from '../../../apimachinery/volume-match.ts';
@@ -10,7 +8,7 @@ import { isSilent } from '../../../node-loss/rules/node-loss.ts';
 import { enforceSizeParameter } from '../../directories/rules/size.ts';
 import { isLocalPathClass, localPathOf } from '../../directories/rules/volume.ts';
 import { replicasParameter, replicationOf } from './record.ts';
-import { drbdAnnotation, whyNodeHoldsNoCopy } from './report.ts';
+import { whyNodeHoldsNoCopy } from './report.ts';
 
 const maxNamedNodes = 3;
 
@@ -53,16 +51,8 @@ export function describeRefusals(refusals: readonly string[]): string {
   return [...[...refusals].sort().slice(0, maxNamedNodes), ...more].join('; ');
 }
 
-/** compat(0.4.0): Such a server refuses the nodes' changes of the record, and requests no failover while it leads. */
-const isEarlierServer = (node: Node): boolean =>
-  node.metadata.labels?.[controlPlaneLabel] !== undefined && reportedAnnotation(node, drbdAnnotation) === undefined;
-
 /** Why no new replicated volume can be made now. Free space is not looked at. */
 export function whyClusterCannotReplicate(nodes: readonly Node[], storageClass?: StorageClass): string | undefined {
-  const server = nodes.find(isEarlierServer);
-  if (server !== undefined)
-    return `a replicated volume needs a newer release of Balsa on server ${server.metadata.name}: upgrade it`;
-
   const refusals = nodes.flatMap((node) => whyNodeTakesNoCopy(node, storageClass) ?? []);
   if (nodes.length - refusals.length >= 2) return undefined;
   return `a replicated volume needs two nodes that can hold a copy: ${describeRefusals(refusals)}`;

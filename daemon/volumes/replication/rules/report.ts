@@ -1,5 +1,4 @@
 // What nodes report about replication. It informs users and the leader's choices; the arbiter never reads it.
-import { reportedAnnotation } from '../../../apimachinery/balsa/component-report.ts';
 import { isObject } from '../../../apimachinery/json-value.ts';
 import type { Node, PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import type { DeviceState } from './device-state.ts';
@@ -9,7 +8,7 @@ import type { CopyLocation } from './record.ts';
 export const drbdAnnotation = 'balsa.io/drbd';
 
 export function whyNodeHoldsNoCopy(node: Node): string | undefined {
-  const text = reportedAnnotation(node, drbdAnnotation) ?? 'its balsad is too old: upgrade it';
+  const text = node.metadata.annotations?.[drbdAnnotation] ?? 'it has not reported whether it has DRBD';
   return text === 'true' ? undefined : `node ${node.metadata.name}: ${text}`;
 }
 

@@ -11,7 +11,6 @@ import {
   directoryOf,
   directoryRemoved,
   hasDeleteRequest,
-  identitiesAnnotation,
   localPathRootAnnotation,
 } from '../../../../daemon/volumes/directories/rules/volume.ts';
 import { trashName } from '../../../../daemon/volumes/trash/rules/trash.ts';
@@ -38,7 +37,7 @@ export class ScriptedDisk {
     const [dataDir, mounted, unmounted] = ['data', 'disk', 'away'].map((name) => join(parent, nodeName, name));
     mkdirSync(dataDir!, { recursive: true });
     [this.#state, this.#onBroken, this.#mounted, this.#unmounted] = [state, onBroken, mounted!, unmounted!];
-    this.annotations = { [localPathRootAnnotation]: mounted!, [identitiesAnnotation]: 'true' };
+    this.annotations = { [localPathRootAnnotation]: mounted! };
     const options = { client, nodeName, dataDir: dataDir!, logger: pino({ level: 'silent' }) };
     const uses = (pod: Pod, directory: string): boolean =>
       pod.status?.phase === 'Running' && volumesOf(pod, state).some((volume) => directoryOf(volume) === directory);

@@ -38,7 +38,7 @@ interface Backend {
   readonly remoteOf?: RemoteOf;
 }
 
-/** compat(0.4.0): S3 works on a server that has no working rclone, or Debian's old one. */
+/** S3 also works on a server that has no working rclone, or Debian's old one. */
 async function openS3(repository: Repository, context: StorageContext): Promise<Storage> {
   const bucket = await findBucket(repository, context.signal);
   const rclone = await findRclone(context.signal).catch(() => undefined);
@@ -71,7 +71,7 @@ export const backendOf = (repository: Repository): Backend | undefined =>
 
 /**
  * Whether agents reach the storage themselves, with its credentials. `trustAgents` also holds for storage that needs
- * rclone, because a server may lack rclone, or run a release that does not use it.
+ * rclone, because a server may lack rclone.
  */
 export function bypassesGateway({
   repository,

@@ -3,18 +3,14 @@ import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../..
 import type { ApiClient } from '../../../../client/api-client.ts';
 import { localPathObject, localPathRootAnnotation } from '../../../directories/rules/volume.ts';
 import { drbdAnnotation } from '../../../replication/rules/report.ts';
-import { volumeJobsAnnotation, volumeJobsVersion } from '../../rules/operation.ts';
 
 const namespace = 'default';
 const hostname = 'kubernetes.io/hostname';
 
 /** Creates nodes, and bound claims and pods on the node `a`. */
 export function objectMakers(client: ApiClient) {
-  async function addNode(name: string, { spec = {}, ready = 'True', isOld = false, drbd = 'true' } = {}) {
-    const annotations = {
-      [localPathRootAnnotation]: `/${name}`,
-      ...(!isOld && { [volumeJobsAnnotation]: String(volumeJobsVersion), [drbdAnnotation]: drbd }),
-    };
+  async function addNode(name: string, { spec = {}, ready = 'True', drbd = 'true' } = {}) {
+    const annotations = { [localPathRootAnnotation]: `/${name}`, [drbdAnnotation]: drbd };
     const status = { conditions: [{ type: 'Ready', status: ready }], allocatable: { cpu: '2' } };
     await client.create(nodes, { metadata: { name, annotations, labels: { [hostname]: name } }, spec: {}, status });
     await client.patch(nodes, { name }, { spec: { taints: null, ...spec } }, { type: 'merge' });

@@ -22,7 +22,7 @@ async function requireMovable(context: JobContext): Promise<void> {
   const directory = await files.realpath(source.path);
   const mounted = (await mountsBelow(directory, files)).find((point) => point !== directory);
   if (mounted !== undefined) throw new Error(`what is mounted on ${mounted} would be left behind: unmount it`);
-  // compat(0.2.0): Check for pods although the volume is fenced: an earlier release, as after a rollback, ignores the fence.
+  // The volume is fenced, but the last copy does not rely on that alone: what a pod wrote now would be lost.
   const [user] = step === 'Sync' ? await usersOf(context, source) : [];
   if (user !== undefined) throw new Error(`the pod ${user.pod.metadata.name} uses the volume again`);
 }

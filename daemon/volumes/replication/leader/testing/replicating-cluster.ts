@@ -9,7 +9,6 @@ import { silentLogger as logger, TestCluster } from '../../../../controllers/tes
 import { type NodeLoss, nodeLossCondition } from '../../../../node-loss/rules/node-loss.ts';
 import { freeSpaceAnnotation } from '../../../directories/rules/free-space.ts';
 import { localPathObject, localPathRootAnnotation } from '../../../directories/rules/volume.ts';
-import { volumeJobsAnnotation } from '../../../operations/rules/operation.ts';
 import { changeVolume } from '../../../operations/rules/operation-writes.ts';
 import { type CopyState, copyOn, type Replication, replicationOf, withReplication } from '../../rules/record.ts';
 import { type CopyReport, copyReportPrefix, drbdAnnotation } from '../../rules/report.ts';
@@ -21,7 +20,7 @@ export const freeSpace = (name: string, gibibytes: number): Record<string, strin
 });
 
 export function storageNode(name: string, fields: NodeFields = {}): Node {
-  const abilities = { [drbdAnnotation]: 'true', [volumeJobsAnnotation]: '2', [localPathRootAnnotation]: `/${name}` };
+  const abilities = { [drbdAnnotation]: 'true', [localPathRootAnnotation]: `/${name}` };
   return node(name, { ...fields, annotations: { ...abilities, ...freeSpace(name, 100), ...fields.annotations } });
 }
 
