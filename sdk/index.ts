@@ -17,7 +17,7 @@ export type {
 export type * from '../daemon/apimachinery/types/networking-v1.ts';
 export type * from '../daemon/apimachinery/types/rbac-v1.ts';
 export * from '../daemon/apimachinery/types/resources.ts';
-// compat(0.2.0): Plugins of releases up to 0.2.0 use this name.
+// A plugin in a cluster's store may import it by this name.
 export { eventsV1 as eventsGroupevents } from '../daemon/apimachinery/types/resources.ts';
 export type * from '../daemon/client/api-client.ts';
 export type { Informer, InformerHandler, InformerOptions, Lister, SharedInformers } from '../daemon/client/informer.ts';

@@ -2,10 +2,7 @@ import { heapBytes } from '../lib/heap-size.ts';
 
 export const mebibyte = 2 ** 20;
 
-/**
- * compat(0.4.0): Node.js 26 reports a smaller heap than 24 on the same machine, because its young generation is smaller.
- * Stored objects live in the old one, and a cluster that fitted its default limit must still fit.
- */
+/** Raising this lowers the default limit, which a cluster's stored objects may then no longer fit. */
 const heapPerStoredByte = 7.64;
 
 /** How the heap is shared out, in bytes. docs/reference/limits.md gives the shares that users can notice. */

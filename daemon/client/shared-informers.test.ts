@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
@@ -237,16 +236,4 @@ t.test('a list that cannot be read holds up an informer of pods, and not one of 
   await new Promise(setImmediate);
   stopping.abort(new Error('stopping'));
   await t.rejects(started, /stopping/);
-});
-
-t.test('many sets that wait on one signal are not taken for a leak of listeners', async (t) => {
-  const { signal } = new AbortController();
-  // The default of Node.js 20.
-  setMaxListeners(10, signal);
-  const warnings = t.capture(process, 'emitWarning');
-
-  const client = new FakeClient();
-  const sets = Array.from({ length: 11 }, () => createSharedInformers(client, logger, { signal }));
-  await Promise.all(sets.map((informers) => informers.start()));
-  t.same(warnings(), []);
 });

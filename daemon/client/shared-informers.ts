@@ -12,7 +12,7 @@
 //
 // A long list is delivered in time slices. A handler or an index that is added later gets all
 // objects in one turn of the event loop, so add them before the informer starts.
-import { once, setMaxListeners } from 'node:events';
+import { once } from 'node:events';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { parseLabelSelector } from '../apimachinery/label-selector.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
@@ -329,8 +329,6 @@ class InformerSet implements SharedInformers {
     }
     const { signal } = this.#settings;
     signal?.throwIfAborted();
-    // Any number of starts may wait on one signal, and each removes its listener.
-    if (signal !== undefined) setMaxListeners(0, signal);
     await new Promise<void>((resolve, reject) => {
       const abort = (): void => reject(signal?.reason);
       signal?.addEventListener('abort', abort, { once: true });

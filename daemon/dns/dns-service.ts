@@ -49,7 +49,7 @@ export async function ensureDnsService(client: ApiClient, clusterIp: string): Pr
     try {
       await client.create(services, dnsService(clusterIp));
     } catch (createError) {
-      // compat(0.1.0): A node of an earlier release was quicker.
+      // Another DNS has just brought its own.
       if (!isApiError(createError, 'AlreadyExists')) throw createError;
     }
   }

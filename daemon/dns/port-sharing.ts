@@ -165,7 +165,7 @@ function keepDestination(fields: PacketFields, { host, port }: PortSharingOption
   return (['prerouting', 'output'] as const).map((hook) => ({ type: 'nat', hook, priority, rules }));
 }
 
-/** compat(0.2.0): Without a socket on the other port a packet keeps its port, so the responder of an earlier release works under these rules. */
+/** Without a socket on the other port a packet keeps its port, so a responder that was started without these rules works under them. */
 function changePorts(fields: PacketFields, { host, port }: PortSharingOptions['listen']): Chain[] {
   const queries = [
     ...rulesFor(fields, 'destination', host, port, setPort('destination', socketPort)),

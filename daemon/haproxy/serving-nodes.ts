@@ -44,7 +44,7 @@ export interface NodeReport {
 export interface ServingNode {
   readonly name: string;
   readonly addresses: readonly string[];
-  /** compat(0.1.0): Absent on a node of release 0.1.0, which serves Ingresses and reports nothing. */
+  /** Absent before the node's first report, and on a simulated node. */
   readonly report?: NodeReport;
 }
 

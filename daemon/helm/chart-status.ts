@@ -33,7 +33,7 @@ function ignoredFields(spec: HelmChartSpec): string[] {
   const usesRepository = /^https?:/.test(spec.repo ?? '') && !spec.chart?.includes('://');
   return [
     ...podFields.map((field) => spec[field] && `${field}: helm runs on a server, not in a pod`),
-    // compat(0.3.0): Imports of release 0.3.0 added chartContent without a mark.
+    // A chart that 0.3.0 has imported has such a chartContent, without a mark.
     spec.chartContent &&
       spec.chart?.includes('%{KUBERNETES_API}%') &&
       'chart: chartContent overrides it, so remove that to change the chart',

@@ -10,7 +10,7 @@ import { startHollowNode } from './testing/hollow-node.ts';
 
 const [namespaces, rootCa] = [['default', 'a', 'b'], 'kube-root-ca.crt'];
 
-/** The mock timers of Node 20 keep an interval that clears itself. */
+/** Puts the global timers and `performance.now` on one clock. */
 function takeOverTimers(): ManualClock {
   const clock = new ManualClock(Math.ceil(performance.now()));
   const start = (repeats: boolean) => (callback: () => void, ms: number) => {

@@ -16,7 +16,7 @@ import { inBackground } from '../lib/uncaught-errors.ts';
 export const maxWatches = 150;
 /** Longer than the interval of every periodic reader. */
 const unusedMs = 150_000;
-/** compat(0.2.0): Servers of earlier releases let a node watch no claim and no volume. */
+/** A node may have the right to get an object, but not to watch it. */
 const refusedRetryMs = 300_000;
 const backoff = { initialMs: 800, maxMs: 30_000 };
 

@@ -5,8 +5,6 @@ import type { ReportOrReason } from './announcer-reports.ts';
 /** Nodes are letters, and the succession is a, b, c. */
 interface World {
   readonly drained?: string;
-  /** Of release 0.4.0. */
-  readonly old?: string;
   /** Their balsad is stopped. */
   readonly stopped?: string;
   /** Their health port is behind a firewall. */
@@ -20,12 +18,12 @@ const [address, names] = ['192.0.2.200', ['a', 'b', 'c']];
 
 /** Lets the nodes decide in turn. Returns the holders after each decision. */
 function holdersOverTime(initial: string, world: World): string[] {
-  const { drained = '', old = '', stopped = '', closed = '', stale, cuts = [] } = world;
+  const { drained = '', stopped = '', closed = '', stale, cuts = [] } = world;
   const [held, announcing] = [new Set(initial), new Set(initial)];
   const reaches = (from: string, to: string) => !cuts.includes([from, to].sort().join(''));
   const orderAt = (own: string) => names.filter((name) => name === own || name !== stale);
   const reportOf = (name: string, asker: string): ReportOrReason => {
-    if ((old + closed).includes(name)) return 'none';
+    if (closed.includes(name)) return 'none';
     if (stopped.includes(name) || !reaches(asker, name)) return 'down';
     return {
       announced: announcing.has(name) ? [address] : [],
@@ -36,8 +34,6 @@ function holdersOverTime(initial: string, world: World): string[] {
   const claimOf = (ownName: string) => {
     const order = orderAt(ownName);
     if (stopped.includes(ownName)) return 'unchanged';
-    if (old.includes(ownName))
-      return order.find((name) => reaches(ownName, name)) === ownName ? 'announce' : 'withdraw';
     const node = (name: string) => ({
       ...{ hasEverAnswered: true, isProvenAbsent: false, mayHaveRebooted: false, mayHaveLostAddresses: false },
       isDrained: drained.includes(name),
@@ -75,11 +71,9 @@ t.test('who holds the address in the end, with never a moment without a holder',
   }
 });
 
-t.test('every mix of releases, drains and firewalls comes to one holder, from any state', async (t) => {
+t.test('every mix of drains and firewalls comes to one holder, from any state', async (t) => {
   const subsets = ['', 'a', 'b', 'c', 'ab', 'ac', 'bc', 'abc'];
-  const worlds = subsets.flatMap((old) =>
-    subsets.flatMap((drained) => ['', 'abc'].map((closed) => ({ old, drained, closed }))),
-  );
+  const worlds = subsets.flatMap((drained) => ['', 'abc'].map((closed) => ({ drained, closed })));
   const isSettled = (holders: string[]) => /^(.),\1,\1$/.test(holders.slice(-3).join());
   const wrong = worlds.filter((world) => !subsets.every((initial) => isSettled(holdersOverTime(initial, world))));
   t.same(wrong, []);

@@ -1,5 +1,4 @@
 // What the announcers of a pool address tell each other on the proxy's health port. It needs no API.
-import { setMaxListeners } from 'node:events';
 import { Agent } from 'node:https';
 import { isDeepStrictEqual } from 'node:util';
 import { requestText } from '../transport/http/client.ts';
@@ -15,7 +14,7 @@ export interface AnnouncerReport {
 /**
  * - `pending`: the first request is under way.
  * - `down`: the port is closed, or has stopped answering.
- * - `none`: a firewall drops the requests. compat(0.4.0): So it is with a node of that release, which serves no report.
+ * - `none`: a firewall drops the requests.
  */
 export type ReportOrReason = AnnouncerReport | 'pending' | 'down' | 'none';
 
@@ -47,7 +46,6 @@ export class AnnouncerReports {
   readonly #sources = new Map<string, Source>();
 
   constructor(port: number, onChange: () => void) {
-    setMaxListeners(0, this.#stopped.signal);
     this.#port = port;
     this.#onChange = onChange;
   }

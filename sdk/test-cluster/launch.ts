@@ -26,8 +26,7 @@ const sources = { 'test-cluster': './process/main.ts', 'envtest-etcd': './envtes
 /** Node's arguments for one of the programs, by the name of its bundle. */
 export function programArguments(name: keyof typeof sources): string[] {
   const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
-  // No V8 options: with any, Node cannot use the code cache of its own modules. Node 20 starts and loads seven of them in
-  // 45 ms of CPU time, against 74 ms with the options of balsad; conda-forge's Node 24 shows no gain.
+  // No V8 options: with any, Node cannot use the code cache of its own modules.
   if (!import.meta.url.endsWith('.ts')) return [path(`./${name}.js`)];
   return [`--import=${import.meta.resolve('tsx')}`, path(sources[name])];
 }

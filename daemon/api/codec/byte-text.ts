@@ -1,7 +1,6 @@
 /**
  * UTF-8 in a string, a character for each byte, for texts that are kept long and in great numbers. V8 moves and frees a string like any
- * object, but starts a full collection for every 64 MiB of new buffers. On Node 20, 300,000 replacements among 50,000 texts of 2 KiB take
- * 7 full collections, against 10 with buffers. With `countBuffersWithHeap` on Node 24, they show no gain.
+ * object, but starts a full collection for every 64 MiB of new buffers.
  */
 export type ByteText = string;
 

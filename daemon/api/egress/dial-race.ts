@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import type { Duplex } from 'node:stream';
 
 export type Attempt = (signal: AbortSignal) => Promise<Duplex>;
@@ -28,7 +27,6 @@ export class DialRace {
     const deadline = setTimeout(expire, dialTimeoutMs).unref();
     const cancel = (): void => this.fail(signal?.reason);
     signal?.addEventListener('abort', cancel);
-    setMaxListeners(0, this.#over.signal);
     this.#over.signal.addEventListener('abort', () => {
       clearTimeout(deadline);
       clearTimeout(this.#stagger);

@@ -252,10 +252,7 @@ export class HistoryRecorder implements WriteObserver {
     if (this.#pendingBytes >= blockBytes) this.#flushEarly();
   }
 
-  /**
-   * Writes a full block before it reaches V8's old heap. On Node 24, with a timed flush for every 1,250 writes, 20,000 updates
-   * of 1 KiB move 33 MiB there, against 40 MiB without this.
-   */
+  /** Writes a full block before it reaches V8's old heap. */
   #flushEarly(): void {
     if (this.#isFlushingEarly || !this.#writes.has(this.#pending[0]!.entry.revision)) return;
     this.#isFlushingEarly = true;

@@ -81,7 +81,7 @@ function compareManagers(left: Manager, right: Manager): number {
   );
 }
 
-/** Field by field: a million calls take 25 ms of CPU time on Node 24, against 45 ms with `{ ...identity, time, fields }`. */
+/** Field by field, which is faster than `{ ...identity, time, fields }`. */
 export function managerOf(
   { name, operation, apiVersion, subresource }: ManagerIdentity,
   time: string | undefined,

@@ -120,8 +120,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
   #object: WeakRef<T> | undefined;
   /**
    * The object that the text was encoded from, for the watchers of the write. Not weakly held unless one of them asks
-   * for it: V8 moves all that a `WeakRef` holds into its old heap. On Node 24, 20,000 updates of 1 KiB take a server 6
-   * full collections, against 13 with a `WeakRef` here.
+   * for it: V8 moves all that a `WeakRef` holds into its old heap.
    */
   #fresh: T | undefined;
   /** This process has made the text, or has found it to be in the present form. */
@@ -138,8 +137,7 @@ export class StoredObject<T extends KubernetesObject = KubernetesObject> {
     this.size = typeof text === 'string' ? text.length : text.size;
     this.#isOwn = object !== undefined;
     this.#fresh = object;
-    // The splice comes now, while the stored text can still die young. On Node 24, a first read of 100,000 texts of 1 KiB
-    // leaves a heap of 124 MiB, against 231 MiB if that read splices them.
+    // The splice comes now, while the stored text can still die young.
     this.#spliced = revision > 0 && this.#splice();
     if (object !== undefined && recent.push(this) === 1) setTimeout(StoredObject.#forgetFresh, freshMs).unref();
   }
@@ -417,8 +415,7 @@ export function viewOf(stored: StoredObject, row: ResourceDescriptor): StoredObj
 
 function typeFirst({ handle }: ResourceDescriptor, object: KubernetesObject): KubernetesObject {
   const ordered: JsonObject = { kind: handle.kind, apiVersion: apiVersionOf(handle), metadata: object.metadata ?? {} };
-  // `Object.keys` avoids a deoptimization loop that one object in dictionary mode can start in `for...in`. On Node 24,
-  // 100,000 calls of `encodeForStore` after such an object take 0.11 s of CPU time, against 0.28 s.
+  // `Object.keys` avoids a deoptimization loop that one object in dictionary mode can start in `for...in`.
   for (const name of Object.keys(object)) {
     if (name !== 'kind' && name !== 'apiVersion' && name !== 'metadata') ordered[name] = (object as JsonObject)[name];
   }

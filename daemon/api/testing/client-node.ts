@@ -1,4 +1,3 @@
-import { createRequire } from 'node:module';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 
 /** For tests: the official JavaScript client, as far as they use it. */
@@ -36,32 +35,7 @@ export interface Informer {
   stop(): Promise<void>;
 }
 
-const require = createRequire(import.meta.url);
-
-/**
- * The client's HTTP library wants a newer Node than this project does: it looks for three functions, and uses only the
- * last one here.
- */
-function fillIn(): void {
-  const missing = <T extends object>(target: T, name: string, value: unknown) => {
-    if (!(name in target)) Object.defineProperty(target, name, { value, configurable: true, writable: true });
-  };
-  missing(require('node:zlib') as object, 'createZstdDecompress', () => {
-    throw new Error('this Node cannot read zstd');
-  });
-  missing(require('node:worker_threads') as object, 'markAsUncloneable', () => undefined);
-  missing(Promise, 'withResolvers', () => {
-    let resolve: unknown;
-    let reject: unknown;
-    const promise = new Promise((...both) => {
-      [resolve, reject] = both;
-    });
-    return { promise, resolve, reject };
-  });
-}
-
 export async function loadClientNode(): Promise<ClientNode & Readonly<Record<string, unknown>>> {
-  fillIn();
   const name = '@kubernetes/client-node';
   return (await import(name)) as ClientNode & Readonly<Record<string, unknown>>;
 }

@@ -61,7 +61,7 @@ export function isPrepared({ spec, status }: Pod): boolean {
 const usesOtherScheduler = ({ schedulerName = 'default-scheduler' }: Partial<Pod['spec']>): boolean =>
   schedulerName !== 'default-scheduler';
 
-/** compat(0.6.0): Only Balsa's scheduler keeps a successor away from a kubelet that would not hold it. */
+/** Only Balsa's scheduler keeps a successor away from a kubelet that would not hold it. */
 export function canBeHeld(spec: Partial<Pod['spec']>, nodes: () => readonly Node[]): boolean {
   if (spec.nodeName) return nodes().every((node) => node.metadata.name !== spec.nodeName || holdsSuccessors(node));
   return !usesOtherScheduler(spec) || nodes().every(holdsSuccessors);

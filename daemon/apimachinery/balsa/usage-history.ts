@@ -16,8 +16,7 @@ function sampleShape(value: unknown): UsageHistory['samples'][number] {
   return [shape.integer(0, 2 ** 40)(time), figure(cpu), figure(memory), figure(disk)];
 }
 
-/** compat(0.4.0): Such a kubelet answers with its summary. */
 export const usageHistoryShape = shape.fields<UsageHistory>({
-  samples: (value = []) => shape.list(sampleShape, maxSamples)(value),
-  diskBytes: (value = 0) => figure(value),
+  samples: shape.list(sampleShape, maxSamples),
+  diskBytes: figure,
 });

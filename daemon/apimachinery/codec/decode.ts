@@ -289,8 +289,7 @@ function compileStruct(name: string, definition: Definition): Decoder {
     fields ??= compile();
     const result: Record<string, unknown> = {};
     const source = value as Record<string, unknown>;
-    // `Object.keys` avoids a deoptimization loop that one object in dictionary mode can start in `for...in`. On Node 24,
-    // decoding 100,000 small pods after such an object takes 0.3 s of CPU time, against 1.1 s.
+    // `Object.keys` avoids a deoptimization loop that one object in dictionary mode can start in `for...in`.
     for (const key of Object.keys(source)) {
       state.keys++;
       const item = source[key];

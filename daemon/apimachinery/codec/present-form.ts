@@ -3,7 +3,7 @@ import { isCustomSchema } from './custom-schemas.ts';
 import { DecodeError, decodeObject } from './decode.ts';
 
 /**
- * compat(0.1.0): Normalizes an object that an older Balsa or another server has stored, such as one with `hostNetwork: false`.
+ * Normalizes an object that an older Balsa or another server has stored, such as one with `hostNetwork: false`.
  * Otherwise a comparison with an update would find changes that are none.
  */
 export function inPresentForm<T extends KubernetesObject>(definition: string, object: T): T {

@@ -9,10 +9,7 @@ import type { JsonObject } from '../json-value.ts';
 export const compactCopy = <T>(value: T, models: readonly unknown[]): T =>
   shareParts(JSON.parse(JSON.stringify(value)), models) as T;
 
-/**
- * V8 keeps one string for all equal property names, until nothing uses it. So a pod and its endpoints share their UID and address.
- * On Node 24, that saves 89 bytes of heap for a pod with one endpoint.
- */
+/** V8 keeps one string for all equal property names, until nothing uses it. So a pod and its endpoints share their UID and address. */
 const interned = (text: string): string => Object.keys({ __proto__: null, [text]: true })[0]!;
 
 const hasParts = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;

@@ -70,8 +70,8 @@ async function allocate(paths: KubeletPaths, uid: string): Promise<number> {
 }
 
 /**
- * The user namespace of a pod with `hostUsers: false`, which keeps its host IDs for life. compat(0.1.0): Other pods get undefined rather than the
- * mode NODE: containerd compares a container's options with its sandbox's, and sandboxes of release 0.1.0 have none.
+ * The user namespace of a pod with `hostUsers: false`, which keeps its host IDs for life. Other pods get undefined rather than the
+ * mode NODE: containerd compares a container's options with its sandbox's, and running sandboxes have none.
  */
 export async function userNamespaceOf(paths: KubeletPaths, pod: Pod): Promise<UserNamespace | undefined> {
   if (pod.spec.hostUsers !== false) return undefined;

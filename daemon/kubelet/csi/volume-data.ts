@@ -14,10 +14,7 @@ export interface VolumeData {
   readonly specVolID?: string;
   readonly nodeName?: string;
   readonly attachmentID?: string;
-  /**
-   * Balsa's own. `begun` from before NodePublishVolume until the files have the pod's `fsGroup`. compat(0.1.0): Absent until the driver is asked,
-   * and in the files of release 0.1.0.
-   */
+  /** Balsa's own. `begun` from before NodePublishVolume until the files have the pod's `fsGroup`. Absent until the driver is asked. */
   readonly publication?: 'begun' | 'done' | undefined;
 }
 
@@ -120,5 +117,5 @@ export async function stagedVolumes(paths: KubeletPaths): Promise<VolumeRecords>
 /** Whether a pod has a staged volume. Where its record is damaged, the directory still has the PersistentVolume's name. */
 export const isUsed = ({ driverName, volumeHandle, specVolID }: VolumeData, ofPods: VolumeRecords): boolean =>
   ofPods.whole.some(({ data }) => data.driverName === driverName && data.volumeHandle === volumeHandle) ||
-  // compat(0.1.1): Earlier releases recorded no name when they staged a volume, so it could be any.
+  // A staged volume whose record has no name could be any.
   ofPods.damaged.some((directory) => specVolID === undefined || specVolID === basename(directory));

@@ -53,7 +53,7 @@ interface ImportRecord {
   readonly format: 1;
   /** The id that each name had when it was imported. */
   readonly images: Readonly<Record<string, string>>;
-  /** compat(0.4.0): Lacks the names that earlier releases imported. */
+  /** Lacks the names that were imported before 0.5.0. */
   readonly builds?: Readonly<Record<string, ImportedBuild>>;
   readonly archives: Readonly<Record<string, { readonly stamp: string; readonly names: readonly string[] }>>;
 }

@@ -83,22 +83,10 @@ t.test('the annotation names the duplicate, whatever the message says', async (t
   clone.remember(await write(second));
   const named = await original.check(await read());
   t.same(named.metadata.annotations, { 'balsa.io/duplicate-machine': second });
-  t.match(duplicateConditionOf(named)?.message, /^the machine at 192\.0\.2\.11 /, 'as 0.2.0 reads it');
   await announce('in other words');
   await t.resolves(original.check(await read()));
   await t.rejects(clone.check(await write(first)), DuplicateMachineError);
   await original.check(await read());
   time.ms += 60_000;
   t.notOk((await original.check(await read())).metadata.annotations?.['balsa.io/duplicate-machine']);
-});
-
-t.test('a machine of a release without the annotation keeps the Node that it holds', async (t) => {
-  const { time, guard, write, read, announce } = await setUp(100_000);
-  const clone = guard(second);
-  clone.remember(await write(second));
-  await announce('in any words');
-  await t.resolves(clone.check(await read()), 'the holder stays');
-  await t.rejects(clone.check(await write(first)), DuplicateMachineError);
-  await guard(second).waitUntilFree(await read());
-  t.equal(time.ms, 160_000);
 });

@@ -30,7 +30,6 @@ export class DuplicateMachineError extends Error {
   override readonly name = 'DuplicateMachineError';
 }
 
-/** compat(0.2.0): Keep the words up to the address: by them, a machine of 0.2.0 recognizes that it is the duplicate. */
 const messageAbout = (address: string): string =>
   `the machine at ${address} has the name and keys of a running node, as a clone does: run balsad --clean --keep-volumes there, and join it with a --node-name of its own`;
 
@@ -87,10 +86,10 @@ export class DuplicateMachineGuard {
     return addresses.includes(this.#options.nodeIp) ? undefined : addresses[0];
   }
 
-  /** For a Node with another machine's address. compat(0.2.0): 0.2.0 writes no annotation: its machine keeps the Node. */
+  /** For a Node with another machine's address. */
   #isNamed(node: Node): boolean {
     const named = node.metadata.annotations?.[duplicateAnnotation];
-    return duplicateConditionOf(node) !== undefined && (named === undefined || named === this.#options.nodeIp);
+    return duplicateConditionOf(node) !== undefined && named === this.#options.nodeIp;
   }
 
   async #isLeaseRenewed(isNamed: boolean, signal?: AbortSignal): Promise<boolean> {

@@ -38,7 +38,7 @@ async function mountMedium({ pod, volume, directory, facts }: VolumeRequest, med
     const size = Math.min(...limits.map(unitsOf).filter((limit) => limit > 0));
     return mount('tmpfs', [`size=${size}`], 'tmpfs', directory);
   }
-  // compat(0.1.0): Release 0.1.0 kept every other medium on disk, and a mount would hide the files of a pod that it started.
+  // A mount would hide the files that a pod has on disk there.
   if (await hasEntries({ opendir }, directory)) return;
   if (!/^HugePages(-|$)/.test(medium)) throw new Error(`unknown storage medium ${JSON.stringify(medium)}`);
   await mount('hugetlbfs', [`pagesize=${hugePageSize(pod, medium)}`], 'nodev', directory);

@@ -95,7 +95,7 @@ async function setUpDevice(request: VolumeRequest, device: string): Promise<void
 async function setUpFileSystem(request: VolumeRequest, source: string, canMount: boolean): Promise<string> {
   const { persistent, directory, paths } = request;
   if ((await isMountPoint(directory)) && !(await isSourceDeleted(directory))) return directory;
-  // compat(0.1.1): Also what release 0.1.1 has mounted one level down. Running containers keep their own mounts.
+  // Running containers keep their own mounts.
   await unmountBelow(directory);
   const { hostPath } = persistent?.spec ?? {};
   const files = isolatedFiles(source);

@@ -1,5 +1,4 @@
 // Runs the bundle of main.ts from V8's code cache. Unlike Node's own compile cache, this one can be shipped.
-// On Node 20, a cluster's start and stop take 0.86 s of CPU time, against 2.45 s for a run that finds no cache.
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';

@@ -152,7 +152,7 @@ function validateChange(
   old: CertificateSigningRequest,
   errors: Errors,
 ): void {
-  // No update changes the spec. compat(0.3.0): A request that an earlier release accepted can thus still be denied or failed.
+  // No update changes the spec, so it is not checked again: a stored request that is invalid can still be denied or failed.
   validateRequestConditions(conditionsOf(request), conditionsOf(old), errors);
   const [certificate, before] = [request.status?.certificate ?? '', old.status?.certificate ?? ''];
   if (certificate !== '' && certificate !== before) {

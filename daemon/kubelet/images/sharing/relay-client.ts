@@ -43,11 +43,7 @@ export function connectImageRelay(
       signal,
     });
     if (response.statusCode === 200) return response;
-
-    const refusal = await text(response);
-    // compat(0.4.0): The relay refuses in plain text. A server without the relay refuses with a Status.
-    const isOld = response.headers['content-type'] === 'application/json';
-    throw new Error(isOld ? "the server's balsad is too old to relay images: upgrade it" : refusal);
+    throw new Error(await text(response));
   }
 
   return {

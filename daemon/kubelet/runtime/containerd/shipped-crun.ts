@@ -34,11 +34,9 @@ async function librariesOf(program: string): Promise<string[]> {
 }
 
 /**
- * Returns a launcher of `crun` in `directory`. A pod calls its runtime by one path for life, also after going back to a release
- * without crun. While balsad runs, the launcher is a link: a shell would complain into the container's output when a shared shim
+ * Returns a launcher of `crun` in `directory`. A pod calls its runtime by one path for life, also after an upgrade has
+ * removed the archive that started it. While balsad runs, the launcher is a link: a shell would complain into the container's output when a shared shim
  * has lost its working directory. `leaveLauncher` makes it a script that can run a copy, with copies of its libraries.
- *
- * compat(0.1.1): That release has no crun. Once this function goes, leave the launcher's file for the pods that call it.
  */
 export async function installLauncher(crun: string, directory: string): Promise<string> {
   const copies = join(directory, 'copies');
@@ -60,7 +58,7 @@ export function leaveLauncher(directory: string, logger: Logger): void {
   try {
     if (existsSync(join(directory, scriptName))) pointLauncher(directory, scriptName);
   } catch (err) {
-    logger.warn({ err }, 'cannot prepare the launcher of crun for an earlier release');
+    logger.warn({ err }, 'cannot prepare the launcher of crun for the next start');
   }
 }
 

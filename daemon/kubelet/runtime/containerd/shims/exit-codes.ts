@@ -5,7 +5,6 @@
 // succeeded would then run again, and every restart of balsad is also one of containerd. So balsad itself waits for each
 // container at its shim until containerd has started, and the kubelet reads the answers in place of that 255.
 
-import { setMaxListeners } from 'node:events';
 import { readFile, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -56,7 +55,6 @@ export async function savingExitCodes<T>(
   start: () => Promise<T>,
 ): Promise<T> {
   const started = new AbortController();
-  setMaxListeners(0, started.signal);
   async function save(id: string): Promise<void> {
     const shim = isSandboxBundle(socket, id) ? undefined : endpointOf(socket, id);
     const exit = shim && (await exitOf(shim, id, started.signal));

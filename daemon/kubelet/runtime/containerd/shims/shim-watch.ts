@@ -1,5 +1,4 @@
 // Knows the shim of each sandbox, notices when it dies or stalls, and tells its pods.
-import { setMaxListeners } from 'node:events';
 import { PodSandboxState } from '../../../../../proto/generated/cri/runtime/v1/api.ts';
 import { shimEventReasons, unresponsiveRepeatMs } from '../../../../apimachinery/balsa/shim-events.ts';
 import type { Pod } from '../../../../apimachinery/types/core-v1.ts';
@@ -63,7 +62,6 @@ export class ShimWatch {
 
   constructor(options: ShimWatchOptions) {
     this.#options = options;
-    setMaxListeners(0, this.#stopping.signal);
     let polls = 0;
     this.#polls = every(pollIntervalMs, { logger: options.logger, isAligned: true }, () =>
       this.#poll(polls++ % pollsPerPing === 0),
