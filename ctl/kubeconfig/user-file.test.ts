@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { parse } from 'yaml';
 import { readKubeconfig, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { startingWith } from '../../daemon/lib/testing/starting-with.ts';
 import { createCa } from '../../daemon/transport/tls/certificate.ts';
 import { mergeKubeconfig } from './merge.ts';
 import { mergeIntoFile } from './user-file.ts';
@@ -97,7 +98,9 @@ t.test('a name that stands for something else is left to it', async (t) => {
   ]) {
     const { text, context } = merge(old);
     t.equal(context, 'balsa-2');
-    t.has(parse(text), parse(old));
+    const kept = parse(old);
+    for (const list of ['clusters', 'users', 'contexts']) kept[list] = startingWith(...kept[list]);
+    t.has(parse(text), kept);
     t.equal(merge(text).text, text);
   }
 });

@@ -156,7 +156,10 @@ t.test('a webhook before RBAC, with match conditions and without a cache', async
   });
   await admin.get('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/jane');
   t.same([await configMap('allowed'), await configMap('denied'), await configMap('other')], [404, 403, 404]);
-  t.match(reviews[0], { apiVersion: 'authorization.k8s.io/v1beta1', spec: { user: 'jane', group: ['dev'] } });
+  t.match(reviews[0], {
+    apiVersion: 'authorization.k8s.io/v1beta1',
+    spec: { user: 'jane', group: ['dev', 'system:authenticated'] },
+  });
   isWebhookDown = true;
   t.equal(await configMap('allowed'), 500, 'failurePolicy: Deny');
   t.equal((await jane.get('/api/v1/pods')).code, 200, 'not matched');

@@ -40,6 +40,7 @@ t.test('every kind lives through the official client', async (t) => {
     const what = `${group}/${version} ${kind}`;
     const { name } = body.metadata;
     const expected = { ...body, metadata: namespaced ? { ...body.metadata, namespace: 'default' } : body.metadata };
+    if (kind === 'Node') expected.spec = { taints: [...body.spec.taints, { key: 'node.kubernetes.io/not-ready' }] };
     t.match(plain(await call('create', { body })), expected, `${what}: what was sent is answered`);
     const read = await call('read', { name });
     t.match(plain(read), expected, `${what}: and read`);

@@ -15,6 +15,7 @@ import {
   services,
   statefulsets,
 } from '../apimachinery/types/resources.ts';
+import { startingWith } from '../lib/testing/starting-with.ts';
 import { podTemplate, TestCluster } from './testing/test-cluster.ts';
 
 const labels = { app: 'a' };
@@ -46,7 +47,7 @@ for (const [resource, spec, controllers, waiting, available] of [
     { replicas: 1, strategy: { type: 'Recreate' }, progressDeadlineSeconds: 600 },
     ['deployment', 'replicaset'],
     { readyReplicas: 1, unavailableReplicas: 1, terminatingReplicas: 0 },
-    { availableReplicas: 1, conditions: [{ lastUpdateTime: /Z$/, lastTransitionTime: /Z$/ }] },
+    { availableReplicas: 1, conditions: startingWith({ lastUpdateTime: /Z$/, lastTransitionTime: /Z$/ }) },
   ],
   [
     replicasets,
@@ -174,16 +175,18 @@ t.test('Jobs', async (t) => {
   t.match(await after(t, { successPolicy }, 0), {
     conditions: [
       { type: 'SuccessCriteriaMet', reason: 'SuccessPolicy', lastProbeTime: /Z$/, lastTransitionTime: /Z$/ },
+      { type: 'Complete' },
     ],
     terminating: Number,
   });
   t.match((await after(t, { backoffLimitPerIndex: 0, maxFailedIndexes: 0 }, 1)).conditions, [
     { status: 'True', reason: 'MaxFailedIndexesExceeded', message: /failed indexes/ },
+    { type: 'Failed' },
   ]);
   const failOn = (containerName: string) => ({
     podFailurePolicy: { rules: [{ action: 'FailJob', onExitCodes: { containerName, operator: 'In', values: [7] } }] },
   });
-  t.match((await after(t, failOn('app'), 7)).conditions, [{ reason: 'PodFailurePolicy' }]);
+  t.match((await after(t, failOn('app'), 7)).conditions, [{ reason: 'PodFailurePolicy' }, { type: 'Failed' }]);
   t.notOk((await after(t, failOn('other'), 7)).conditions?.length);
   const { cluster } = await started(t, jobs, { ...indexed, managedBy: 'example.com/queue' }, 'job');
   t.same(await cluster.names(pods), [], 'a Job of another controller is left alone');

@@ -121,7 +121,7 @@ t.test('a drain evicts a pod whose replacement does not fit or is late, and says
   await Promise.all([deploy('slow'), deploy('pinned', onlyOnN1), deploy('single', {}, { type: 'Recreate' })]);
   await addNode('n2');
 
-  t.match((await drainN1(0)).warnings, [/needs more time/]);
+  t.match((await drainN1(0)).warnings, Array(3).fill(/needs more time/));
   const { left, warnings } = await drainN1(15);
   t.same(left, []);
   t.match(warnings.sort().join('\n'), /^pod default\/pinned.* fits on no node: 0\/2 .*\n.*slow.* after 5 s$/);

@@ -124,7 +124,7 @@ t.test(
     t.same((await client.list(secrets)).items, []);
     t.match(
       told.filter((text) => !text.startsWith('waiting')),
-      [/trust the new CAs/, /are reissued/, /old CAs are removed/],
+      [/trust the new CAs/, /are reissued/, /old CAs are removed/, /key of service account tokens is replaced/],
     );
     t.ok(told.some((text) => /^waiting for .*n2/.test(text)));
     t.equal(certificatesOf(agent.ca).length, 1);

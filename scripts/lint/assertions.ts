@@ -9,8 +9,7 @@ const checkedMethod = /\bt\.(match|has|rejects|throws|spawn)(Strict)?\b/;
 function hasEmptyPattern(node: SyntaxNode | undefined): boolean {
   if (node?.type === 'TsAsExpression' || node?.type === 'TsConstAssertion') return hasEmptyPattern(node.expression);
   if (node?.type === 'ConditionalExpression') return [node.consequent, node.alternate].some(hasEmptyPattern);
-  if (node?.type === 'ArrayExpression')
-    return node.elements.length === 0 || node.elements.some((one) => hasEmptyPattern(one?.expression));
+  if (node?.type === 'ArrayExpression') return node.elements.some((one) => hasEmptyPattern(one?.expression));
   if (node?.type !== 'ObjectExpression') return false;
   return (
     node.properties.length === 0 ||
@@ -51,8 +50,7 @@ function problemOf(call: CallExpression, nodes: readonly SyntaxNode[]): string |
 
   const wanted = call.arguments[1]?.expression;
   const values = [wanted, ...(wanted?.type === 'Identifier' ? valuesNamed(wanted.value, nodes) : [])];
-  if (values.some(hasEmptyPattern))
-    return '[] and {} match any content: use t.same, or { length: 0 }. If any content will do, write Array or Object';
+  if (values.some(hasEmptyPattern)) return '{} matches any content: use t.same. If any content will do, write Object';
   if (['rejects', 'throws'].includes(method) && values.some(matchesAnyError))
     return 'any error passes, and a string is only a title: give a pattern of the message, or the fields of the error';
   return undefined;

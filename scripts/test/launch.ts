@@ -30,6 +30,8 @@ const variablesOfStack: Record<Stack, () => Promise<NodeJS.ProcessEnv>> = {
   shipped: async () => ({ ...(await shippedStack()), NODE_COMPILE_CACHE: scratchDirectory() }),
 };
 
+const withoutTsx = ['--disable-warning=ExperimentalWarning', '--import=./scripts/test/resolve-tap.ts'];
+
 /** Debian's kubectl stands in where there is no newer one. */
 const oldKubectl = join(projectRoot, 'node_modules/.cache/balsa/kubectl-old/usr/bin');
 
@@ -48,8 +50,8 @@ export async function prepareLaunch(jobs: readonly Job[], instrumentation?: Inst
     if (rig !== undefined) return ['--import=tsx', 'test/rigs/main.ts', ...rig];
     if (isUnit) return [...preload, files.length > 1 ? writeBatch(outdir, files, compiled) : compiled(files[0]!)];
 
-    const typeScript = stack === 'shipped' ? '--disable-warning=ExperimentalWarning' : '--import=tsx';
-    return [typeScript, '--import=./scripts/property-seed.mjs', ...files];
+    const typeScript = stack === 'shipped' ? withoutTsx : ['--import=tsx'];
+    return [...typeScript, '--import=./scripts/property-seed.mjs', ...files];
   }
 
   return (job) => {

@@ -63,6 +63,8 @@ export async function precompile(
       // Only so that the plugin sees the imports; all of them stay external.
       bundle: true,
       packages: 'external',
+      // Otherwise esbuild follows tsconfig.json's path, and copies that module into each test.
+      external: ['tap'],
       treeShaking: false,
       plugins: [keepImports, compileWorkers],
       platform: 'node',
@@ -86,7 +88,8 @@ const exportsOf = (module: string): string => `export * from '${module}'; export
 
 /** In a batch, the default export of `tap` is the subtest of the file whose turn it is. */
 const tapWithBatches = `
-import root from 'tap';
+import root from './scripts/test/tap.ts';
+export * from './scripts/test/tap.ts';
 let current = root;
 export { current as default };
 export async function runBatch(files) {

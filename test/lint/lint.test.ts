@@ -164,14 +164,14 @@ t.test('each file that deletes is listed', async (t) => {
 t.test('an assertion must be able to fail', async (t) => {
   const found = (call: string): string => problems('assertions', { 'daemon/a.test.ts': `\nt.${call};` });
   for (const call of [
-    'match(a, [])',
+    'match(a, {})',
     'has(f(a, b), { c: [{ d: {} }] })',
-    "match(a.split(/[(']/), {\n  // it's empty\n  b: [],\n})",
-    'hasStrict(a / 2, [b / 2, []])',
+    "match(a.split(/[(']/), {\n  // it's empty\n  b: {},\n})",
+    'hasStrict(a / 2, [b / 2, {}])',
     'rejects(a, {})',
-    'match(a, want); const rows = [{ want: { b: [] } }]',
+    'match(a, want); const rows = [{ want: { b: {} } }]',
   ])
-    t.match(found(call), /^daemon\/a\.test\.ts:2: .* match any content/, call);
+    t.match(found(call), /^daemon\/a\.test\.ts:2: {} matches any content/, call);
   for (const call of [
     'rejects(f(a, /b/))',
     'throws(\n  () => {\n    f(`,`);\n  },\n)',
@@ -183,9 +183,9 @@ t.test('an assertion must be able to fail', async (t) => {
   ])
     t.match(found(call), /^daemon\/a\.test\.ts:2: any error passes/, call);
   for (const call of [
-    'same(a, []) // t.match(a, [])',
-    'match([[], {}], { length: 0 })',
-    "match(a, { b: ':[]', c: /:{}/, d: f(1, []), e: '' })",
+    'same(a, {}) // t.match(a, {})',
+    'match([[], {}], { a: [] })',
+    "match(a, { b: ':[]', c: /:{}/, d: f(1, {}), e: '' })",
     "rejects(a, /b/, 'a title')",
     'throws(a, RangeError)',
   ])

@@ -1,6 +1,7 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { createCa } from '../../../daemon/transport/tls/certificate.ts';
+import { ranked } from '../conclusion.ts';
 import { isTrouble } from '../explanation.ts';
 import { checkObject } from '../kinds.ts';
 import { thoroughFacts } from '../testing/thorough-facts.ts';
@@ -37,8 +38,9 @@ t.test('a full claim is a fault of the claim and of its pod, and the remedy grow
   const claim = objectOf('PersistentVolumeClaim', 'uploads', { spec, status: { phase: 'Bound', capacity: storage } });
   const pod = podWith('data.balsa.io/LowOnSpace', 'Full');
   const held = { pods: [pod], persistentvolumeclaims: [claim] };
-  for (const object of [claim, pod])
-    t.match(troublesOf(object, held), [{ id: 'VolumeSpace', level: 'down', command: { line: /480Mi/ } }]);
+  const full = { id: 'VolumeSpace', level: 'down', command: { line: /480Mi/ } };
+  t.match(troublesOf(claim, held), [full]);
+  t.match(ranked(troublesOf(pod, held)), [full]);
   const filling = { pods: [podWith('data.balsa.io/LowOnSpace', 'AlmostFull')] };
   t.match(troublesOf(claim, filling), [{ id: 'VolumeSpace', level: 'will-break' }]);
 });

@@ -4,7 +4,9 @@ import { staticTokens } from './static-tokens.ts';
 t.test('every line end separates tokens', async (t) => {
   for (const end of ['\n', '\r\n', '\r']) {
     const tokens = staticTokens(['one,anna,1,"a,b"', ',,,', 'two,ben,2', ''].join(end), 'tokens.csv');
-    t.match(await tokens.authenticate('one', []), { identity: { name: 'anna', groups: ['a', 'b'] } });
+    t.match(await tokens.authenticate('one', []), {
+      identity: { name: 'anna', groups: ['a', 'b', 'system:authenticated'] },
+    });
     t.match(await tokens.authenticate('two', []), { identity: { name: /^ben$/ } });
   }
 });

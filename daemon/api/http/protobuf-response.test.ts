@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import t from 'tap';
+import { startingWith } from '../../lib/testing/starting-with.ts';
 import { decodeProtobuf, openEnvelope } from '../protobuf/decode.ts';
 import { decodeObject, encodeObject } from '../protobuf/envelope.ts';
 import { startTestingServer, type TestingServer } from '../testing/server.ts';
@@ -120,7 +121,7 @@ t.test('discovery in protobuf, and what is no API object in JSON all the same', 
   const documents: [path: string, definition: string, holds: object][] = [
     ['/api', 'APIVersions', { versions: ['v1'] }],
     ['/api/v1', 'APIResourceList', { groupVersion: 'v1' }],
-    ['/apis', 'APIGroupList', { groups: [{ versions: [{}] }] }],
+    ['/apis', 'APIGroupList', { groups: startingWith({ versions: [{ version: 'v1' }] }) }],
     ['/apis/apps', 'APIGroup', { name: 'apps', preferredVersion: { groupVersion: 'apps/v1', version: 'v1' } }],
     ['/apis/apps/v1', 'APIResourceList', { groupVersion: 'apps/v1' }],
   ];

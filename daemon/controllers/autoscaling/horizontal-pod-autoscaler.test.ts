@@ -206,7 +206,7 @@ t.test('policies bound the speed', async (t) => {
     },
   };
   const one = history();
-  t.match(applyBehavior(spec, one, 10, 50, 0), { replicas: 12, limited: ['True', 'ScaleUpLimit'] });
+  t.match(applyBehavior(spec, one, 10, 50, 0), { replicas: 12, limited: ['True', 'ScaleUpLimit', /faster/] });
   recordChange(one, 10, 12, 0);
   t.equal(applyBehavior(spec, one, 12, 50, 30_000).replicas, 12, 'used up for this minute');
   t.equal(applyBehavior(spec, one, 12, 50, 61_000).replicas, 14);
@@ -215,7 +215,7 @@ t.test('policies bound the speed', async (t) => {
   t.match(applyBehavior(plain, history(), 1, 50, 0), { replicas: 5 });
   t.match(applyBehavior({ ...plain, maxReplicas: 4 }, history(), 1, 50, 0), {
     replicas: 4,
-    limited: ['True', 'TooManyReplicas'],
+    limited: ['True', 'TooManyReplicas', /more than the maximum/],
   });
 });
 

@@ -73,7 +73,10 @@ t.test('topology-mode wins over trafficDistribution, and follows the nodes', asy
   t.equal(hintsOf((await sliceOf('auto')).endpoints), 'aabb');
   const near = await sliceOf('near');
   t.equal(hintsOf(near.endpoints), 'aaab');
-  t.match(near, { ports: [{ appProtocol: 'h2c' }], endpoints: [{ hints: { forNodes: [{ name: 'a' }] } }] });
+  t.match(near, {
+    ports: [{ appProtocol: 'h2c' }],
+    endpoints: [...'aaab'].map((name) => ({ hints: { forNodes: [{ name }] } })),
+  });
 
   const setCpu = (cpu: string) =>
     client.patch(nodes, { name: 'a' }, { status: { allocatable: { cpu } } }, { type: 'merge', subresource: 'status' });

@@ -488,7 +488,7 @@ t.test('a local-path claim grows at once, or after its node has if the size is e
   });
   const less = { spec: { resources: { requests: { storage: '1500Mi' } } } };
   await cluster.client.patch(persistentvolumeclaims, { namespace: 'default', name: 'sized' }, less, { type: 'merge' });
-  t.match(await stateOf('sized'), ['1500Mi', '1Gi', '1Gi']);
+  t.same(await stateOf('sized'), ['1500Mi', '1Gi', '1Gi', 'Resizing', 'NodeResizeError']);
   await report({ metadata: { annotations: { [grownAnnotation]: '1500Mi' } }, status: { reason: null, message: null } });
   t.same(await stateOf('sized'), [undefined, '1500Mi', '1500Mi']);
   const events = (await cluster.eventTexts()).join('\n');

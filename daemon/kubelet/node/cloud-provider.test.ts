@@ -13,7 +13,7 @@ t.test("a new Node waits for the cloud, and keeps the cloud's addresses", async 
   t.has(await client.get(nodes, key), {
     metadata: { annotations: { 'alpha.kubernetes.io/provided-node-ip': '192.0.2.1' } },
     spec: { providerID: 'test://1', taints },
-    status: { addresses: [{ type: 'InternalIP', address: '192.0.2.1' }] },
+    status: { addresses: [{ type: 'InternalIP', address: '192.0.2.1' }, { type: 'Hostname' }] },
   });
   const addresses = [{ type: 'InternalIP', address: '10.0.0.7' }];
   await client.patch(nodes, key, { spec: { taints: null } }, { type: 'merge' });

@@ -30,9 +30,9 @@ t.test('the log files of a node, and nothing beside them', async (t) => {
   t.match(list, '<pre>\n<a href="a&b">a&amp;b</a>\n<a href="apt/">apt/</a>\n<a href="syslog">syslog</a>\n</pre>\n');
   t.same(await get('/logs/syslog'), [200, 'text/plain; charset=utf-8', 'one\ntwo\n']);
   t.same(await get('/logs/a%26b'), [200, 'text/plain; charset=utf-8', '']);
-  t.match(await get('/logs/apt/old.gz'), [200, 'application/octet-stream']);
-  t.match(await get('/logs/apt'), [301, 'apt/']);
-  t.match(await get('/logs/syslog/'), [301, '../syslog']);
+  t.match(await get('/logs/apt/old.gz'), [200, 'application/octet-stream', String]);
+  t.same(await get('/logs/apt'), [301, 'apt/', '']);
+  t.same(await get('/logs/syslog/'), [301, '../syslog', '']);
   for (const path of ['/logs', '/logs/none', '/logs/%2e%2e%2fsecret', '/logs/..%2fsecret']) {
     t.equal((await get(path))[0], 404, path);
   }

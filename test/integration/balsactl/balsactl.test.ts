@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { startingWith } from '../../../daemon/lib/testing/starting-with.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
 /** The daily work with balsactl alone, against a real node: no kubectl in sight. */
@@ -59,7 +60,10 @@ await t.test('events and describe', async (t) => {
   t.match(await balsactl('events', '--for', 'deployment/web', '--types', 'Normal'), scaled);
   t.notMatch(await balsactl('events', '--for', 'deployment/web'), /pod\/web/);
   const [{ object, events }] = JSON.parse(await balsactl('describe', 'deployment/web', '-o', 'json'));
-  t.match({ object, events }, { object: { kind: 'Deployment' }, events: [{ reason: 'ScalingReplicaSet' }] });
+  t.match(
+    { object, events },
+    { object: { kind: 'Deployment' }, events: startingWith({ reason: 'ScalingReplicaSet' }) },
+  );
   const described = await balsactl('describe', 'deployment/web');
   t.match(described, /^Name: +web\nNamespace: +default\nKind: +Deployment \(apps\/v1\)$/m);
   t.match(described, /^ +\S+.* Normal +ScalingReplicaSet +Scaled up/m);

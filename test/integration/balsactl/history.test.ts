@@ -9,6 +9,7 @@ import { rawText } from '../../../ctl/client/raw.ts';
 import { traceObject } from '../../../ctl/trace/trace.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
+import { startingWith } from '../../../daemon/lib/testing/starting-with.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
@@ -121,7 +122,11 @@ t.test('trace follows the last scaling, to a pod that it created', async (t) => 
   await cluster.waitFor('deployment/web', ({ status }) => status.availableReplicas === 3);
   const trace = await json('balsactl trace deployment/web');
   t.equal(names(trace), 'request replicaset create schedule admit sandbox pull start ready endpoint');
-  t.match(trace, { isFinished: true, steps: [{ detail: 'scale from 1 to 3' }], notes: [/last of 2 new pods/] });
+  t.match(trace, {
+    isFinished: true,
+    steps: startingWith({ detail: 'scale from 1 to 3' }),
+    notes: [/last of 2 new pods/],
+  });
   t.not(trace.pod, old.metadata.name);
   t.ok(trace.steps.every(({ precision, tookMs = 0 }) => precision === 'millisecond' && tookMs >= 0));
   t.match(names(await json(`balsactl trace pod/${trace.pod}`)), /^request replicaset create/);

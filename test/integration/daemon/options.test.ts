@@ -186,7 +186,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
         .sign(privateKey);
     t.equal(await userOf(), 401);
     t.match(await userOf('static'), { username: 'robot' });
-    t.match(await userOf(await idToken({})), { username: 'sso:ada', groups: ['team:ops'] });
+    t.match(await userOf(await idToken({})), { username: 'sso:ada', groups: ['team:ops', 'system:authenticated'] });
     for (const claims of [{ org: 'theirs' }, { aud: 'other' }]) t.equal(await userOf(await idToken(claims)), 401);
     t.match(await curl('/api/v1/pods', 'hooked'), 'PodList');
     await eventuallyMatches(t, () => readFileSync(join(node.directory, 'audit'), 'utf8'), /"username":"robot"/);
@@ -204,7 +204,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await node.kubectl(['wait', '--for=condition=Ready', 'pod/p', '--timeout=100s']);
     t.match(await get('node', node.name), {
       spec: { podCIDR: /\/26$/ },
-      status: { capacity: { pods: '7' }, addresses: [{ type: 'InternalIP' }, { address: 'fd77::5' }] },
+      status: {
+        capacity: { pods: '7' },
+        addresses: [{ type: 'InternalIP' }, { address: 'fd77::5' }, { type: 'Hostname' }],
+      },
     });
     t.equal((await get('service', 's')).spec.ports[0].nodePort, 20_000);
     const nodePortAt = (address: string) => inNode('curl', '-sS', '-m5', '--noproxy', '*', `http://${address}:20000`);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { startingWith } from '../../../daemon/lib/testing/starting-with.ts';
 import { runtimeName } from '../../harness/other-runtime.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually } from '../../harness/test-node.ts';
@@ -167,7 +168,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.ok(volume('scratch').usedBytes >= 2e6 && volume('scratch').usedBytes < 3e6, 'an emptyDir counts its own files');
     t.ok(stats['ephemeral-storage'].usedBytes >= 2e6 && stats['ephemeral-storage'].usedBytes < 4e6, 'without claims');
     t.match(stats, {
-      network: { name: 'eth0', rxBytes: Number, interfaces: [{ name: 'eth0' }] },
+      network: { name: 'eth0', rxBytes: Number, interfaces: startingWith({ name: 'eth0' }) },
       containers: [{ rootfs: { capacityBytes: Number }, logs: { inodesUsed: runtimeName === 'docker' ? 3 : 2 } }],
     });
     t.match(
@@ -216,7 +217,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       return eventuallyMatches(t, warnings('recursive'), /requested recursive read-only mode, but it is not supported/);
     await ready('recursive');
     await t.rejects(sh('recursive', 'touch /tree/below/file'), /Read-only file system/);
-    t.match(await statusOf('recursive'), { volumeMounts: [{ recursiveReadOnly: 'Enabled' }] });
+    t.match(await statusOf('recursive'), { volumeMounts: startingWith({ recursiveReadOnly: 'Enabled' }) });
   });
 
   await t.test('supplementalGroupsPolicy Strict is enforced or refused', async (t) => {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { dockerArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { startingWith } from '../../../daemon/lib/testing/starting-with.ts';
 import { labelOf } from '../../../daemon/snapshots/snapshot-directory.ts';
 import { listBackups } from '../../../daemon/volumes/backups/restic/backups.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
@@ -101,7 +102,10 @@ t.test("the round goes on when it is back, and prunes none of the user's snapsho
   t.equal(JSON.parse(restic('snapshots', '--json', '--no-lock')).length, 3);
   t.equal(restic('dump', '--no-lock', volume.id, `${volume.path}/file`), 'second\n');
   restic('restore', '--no-lock', cluster.id, '--target', node.directory);
-  t.match(await labelOf(join(node.directory, 'cluster.snapshot')), { server: node.name, keys: [{ path: String }] });
+  t.match(await labelOf(join(node.directory, 'cluster.snapshot')), {
+    server: node.name,
+    keys: startingWith({ path: String }),
+  });
 });
 
 t.test('backup --all saves the snapshot too', async (t) => {

@@ -144,7 +144,7 @@ await t.test("without room for one volume's copy, both volumes of its pod say so
   const { views } = await groupOn(t, [disks.xfs, full], async ({ expected }) => expected);
   t.match(views, [
     { value: 'Live', consistency: 'Live', notes: [/not taken at the same moment as the other claims/] },
-    { value: 'Live', consistency: 'Live', notes: [/nearly full/] },
+    { value: 'Live', consistency: 'Live', notes: [/nearly full/, /not taken at the same moment/] },
   ]);
 });
 

@@ -2,6 +2,7 @@ import { mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { CallQueue } from '../../../lib/isolated-files/call-queue.ts';
+import { startingWith } from '../../../lib/testing/starting-with.ts';
 import { makeDirectory, removeDirectory } from './backing.ts';
 import { identityFile, removeIdentity, writeIdentity } from './identity.ts';
 import { imageIn, removeImage } from './image.ts';
@@ -27,6 +28,7 @@ t.test('the removal of a directory, an image or an identity ends with a sync of 
     ['identity', dirname(identityFile(path)), () => removeIdentity({ path })],
   ]) {
     await remove();
-    t.has(sent().slice(-3), [{ args: ['open', [parent]] }, { args: ['fsync'] }], name);
+    const calls = sent().map(({ args }) => args);
+    t.has(calls.slice(-3), [['open', [parent, 0]], startingWith('fsync'), startingWith('close')], name);
   }
 });
