@@ -6,6 +6,7 @@ import { Duplex } from 'node:stream';
 import t from 'tap';
 import { podCgroupPaths } from '../../../daemon/host/cgroup-names.ts';
 import { slowness, soon } from '../../../daemon/lib/testing/eventually.ts';
+import { startingWith } from '../../../daemon/lib/testing/starting-with.ts';
 import { freezeOfPods, whileFrozen } from '../../../daemon/volumes/backups/node/reading/freezer.ts';
 import { joinGroup } from '../../../daemon/volumes/backups/node/reading/group-copy.ts';
 import { undoLeftovers } from '../../../daemon/volumes/backups/node/reading/leftovers.ts';
@@ -144,7 +145,7 @@ await t.test("without room for one volume's copy, both volumes of its pod say so
   const { views } = await groupOn(t, [disks.xfs, full], async ({ expected }) => expected);
   t.match(views, [
     { value: 'Live', consistency: 'Live', notes: [/not taken at the same moment as the other claims/] },
-    { value: 'Live', consistency: 'Live', notes: [/nearly full/, /not taken at the same moment/] },
+    { value: 'Live', consistency: 'Live', notes: startingWith(/nearly full/, /not taken at the same moment/) },
   ]);
 });
 
