@@ -32,7 +32,7 @@ export interface UnaryClient {
   follow<Request>(
     method: Method<Request, unknown>,
     request: Request,
-    onResponse: () => void,
+    onResponse: (encoded: Buffer) => void,
     signal: AbortSignal,
   ): Promise<void>;
   close(): void;

@@ -1,11 +1,6 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import {
-  ContainerAllocateResponse,
-  type RegistrationServer,
-  RegistrationService,
-} from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
+import { ContainerAllocateResponse, RegistrationService } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import type { ContainerDevices } from '../../../proto/generated/podresources/v1/api.ts';
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { unitsOf } from '../../apimachinery/quantity.ts';
@@ -16,6 +11,8 @@ import type { Logger } from '../../lib/logger.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import { replaceFile } from '../../lib/replace-file.ts';
 import { guarded } from '../../lib/uncaught-errors.ts';
+import { type GrpcServer, startGrpcServer } from '../../transport/grpc/server.ts';
+import { grpcStatus } from '../../transport/grpc/status.ts';
 import { uidOf } from '../container/labels.ts';
 import type { PluginHandler } from '../csi/plugin-registry.ts';
 import { DeviceAssignments, readList } from './device-assignments.ts';
@@ -47,7 +44,7 @@ export class DeviceManager {
   readonly #plugins = new Map<string, DevicePlugin>();
   /** Each resource that a plug-in has ever registered here. Other extended resources are an administrator's, and have no devices. */
   #resources: ReadonlySet<string> | undefined;
-  #server: Server | undefined;
+  #server: GrpcServer | undefined;
   #retry: NodeJS.Timeout | undefined;
   #isStopped = false;
   /** Allocations run one at a time, so that two containers cannot get the same device. */
@@ -94,7 +91,7 @@ export class DeviceManager {
   }
 
   async #listen(): Promise<void> {
-    const { directory } = this.#options;
+    const { directory, logger } = this.#options;
     await mkdir(directory, { recursive: true, mode: 0o750 });
     this.#load();
     // Plug-ins see their sockets go, and register again.
@@ -102,29 +99,30 @@ export class DeviceManager {
       if (![checkpointName, resourcesName].includes(entry.name) && !entry.isDirectory())
         await rm(join(directory, entry.name), { force: true });
     if (this.#isStopped) return;
-    const registration: RegistrationServer = {
-      register: ({ request: { resourceName, endpoint, version } }, answer) =>
-        this.#register(resourceName, join(directory, endpoint), [version]).then(
-          () => answer(null, {}),
-          (error: unknown) => answer({ code: status.INVALID_ARGUMENT, details: errorMessage(error) }),
-        ),
+
+    const { path, requestDeserialize, responseSerialize } = RegistrationService.register;
+    const register = async (request: Buffer): Promise<Buffer> => {
+      const { resourceName, endpoint, version } = requestDeserialize(request);
+      await this.#register(resourceName, join(directory, endpoint), [version]);
+      return responseSerialize({});
     };
-    // A gRPC server remembers that an address has failed, so each attempt has its own.
-    this.#server?.forceShutdown();
-    const server = new Server();
-    this.#server = server;
-    server.addService(RegistrationService, registration);
-    await new Promise<void>((resolve, reject) =>
-      server.bindAsync(`unix://${join(directory, socketName)}`, ServerCredentials.createInsecure(), (error) =>
-        error === null ? resolve() : reject(error),
-      ),
-    );
+    this.#server = await startGrpcServer({
+      socketPath: join(directory, socketName),
+      host: '',
+      port: 0,
+      tls: undefined,
+      methods: new Map([[path, { unary: register }]]),
+      maxMessageBytes: 65_536,
+      statusOf: (error) => ({ status: grpcStatus.invalidArgument, message: errorMessage(error) }),
+      logger,
+    });
+    if (this.#isStopped) await this.#server.stop();
   }
 
   stop(): void {
     this.#isStopped = true;
     clearTimeout(this.#retry);
-    this.#server?.forceShutdown();
+    void this.#server?.stop();
     for (const plugin of this.#plugins.values()) plugin.close();
   }
 

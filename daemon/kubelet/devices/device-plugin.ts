@@ -1,14 +1,11 @@
-import { type ClientReadableStream, credentials } from '@grpc/grpc-js';
 import {
   type ContainerAllocateResponse,
   type Device,
-  DevicePluginClient,
   type DevicePluginOptions,
-  type ListAndWatchResponse,
   DevicePluginService as Plugin,
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { guarded, guardListeners } from '../../lib/uncaught-errors.ts';
+import { guarded } from '../../lib/uncaught-errors.ts';
 import { connectUnary, type UnaryClient } from '../unary-client.ts';
 
 const callTimeoutMs = 30_000;
@@ -26,8 +23,7 @@ export class DevicePlugin {
   readonly resource: string;
   readonly #options: DevicePluginOptions;
   readonly #calls: UnaryClient;
-  readonly #client: DevicePluginClient;
-  readonly #stream: ClientReadableStream<ListAndWatchResponse>;
+  readonly #closed = new AbortController();
   #devices: ReadonlyMap<string, Device> = new Map();
   #forget: NodeJS.Timeout | undefined;
 
@@ -42,16 +38,12 @@ export class DevicePlugin {
     this.resource = resource;
     this.#options = options;
     this.#calls = connectUnary(endpoint);
-    this.#client = new DevicePluginClient(endpoint, credentials.createInsecure());
-    this.#stream = guardListeners(handlers.logger, this.#client.listAndWatch({}));
-    this.#stream.on('data', ({ devices }: ListAndWatchResponse) => {
+    const onList = guarded(handlers.logger, (list: Buffer) => {
+      const { devices } = Plugin.listAndWatch.responseDeserialize(list);
       this.#devices = new Map(devices.map((device) => [device.ID, device]));
       handlers.onChange();
     });
-    let ended = false;
-    const end = (): void => {
-      if (ended) return;
-      ended = true;
+    const end = guarded(handlers.logger, () => {
       // The plugin's devices still exist, but cannot be allocated without it.
       this.#devices = new Map([...this.#devices].map(([id, device]) => [id, { ...device, health: 'Unhealthy' }]));
       handlers.onEnd();
@@ -63,9 +55,8 @@ export class DevicePlugin {
         }),
         graceMs,
       ).unref();
-    };
-    this.#stream.on('error', end);
-    this.#stream.on('end', end);
+    });
+    this.#calls.follow(Plugin.listAndWatch, {}, onList, this.#closed.signal).then(end, end);
   }
 
   get all(): readonly string[] {
@@ -114,8 +105,7 @@ export class DevicePlugin {
 
   close(): void {
     clearTimeout(this.#forget);
-    this.#stream.cancel();
-    this.#client.close();
+    this.#closed.abort();
     this.#calls.close();
   }
 }
