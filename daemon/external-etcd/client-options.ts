@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { type Config, kebab } from '../config/options.ts';
 import { ConfigError } from '../config/parse.ts';
 import { errorMessage } from '../lib/errors.ts';
-import type { ClientTls } from '../store/external/external-tls.ts';
+import type { ClientTls } from '../store/external/connection.ts';
 import { live } from '../transport/tls/live.ts';
 
 const fileOptions = ['etcdCafile', 'etcdCertfile', 'etcdKeyfile'] as const;

@@ -1,18 +1,24 @@
-import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
+import { PassThrough } from 'node:stream';
 import type { Event } from '../../../proto/generated/etcd/kv.ts';
-import type {
-  WatchCreateRequest,
+import {
+  type WatchCreateRequest,
   WatchResponse,
   WatchRequest as WireRequest,
 } from '../../../proto/generated/etcd/messages.ts';
+import { errorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { guarded, guardListeners, inBackground } from '../../lib/uncaught-errors.ts';
+import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import { keyValueFromWire } from '../etcd-messages.ts';
 import type { WatchEvent, Watcher, WatchHandler, WatchRequest } from '../store.ts';
 import { StoreError } from '../store.ts';
 import { storeError } from '../store-error-table.ts';
+import type { Connection } from './connection.ts';
 
-type Stream = ClientDuplexStream<WireRequest, WatchResponse>;
+interface Stream {
+  /** Of encoded requests. */
+  readonly requests: PassThrough;
+  readonly ended: AbortController;
+}
 
 interface Watch {
   readonly request: WatchRequest;
@@ -31,7 +37,7 @@ const reconnectDelayMs = 250;
 
 /** All watches on one stream, which is opened again where it broke; each goes on after the last revision it has delivered. */
 export class ExternalWatches {
-  readonly #open: () => Promise<Stream>;
+  readonly #open: () => Promise<Connection>;
   readonly #logger: Logger;
   #stream: Stream | undefined;
   readonly #watches = new Map<bigint, Watch>();
@@ -40,7 +46,7 @@ export class ExternalWatches {
   #isOpening = false;
   #closed = false;
 
-  constructor(open: () => Promise<Stream>, logger: Logger) {
+  constructor(open: () => Promise<Connection>, logger: Logger) {
     this.#open = open;
     this.#logger = logger;
   }
@@ -77,14 +83,14 @@ export class ExternalWatches {
       watch.handler.onCancel(storeError('unavailable'));
     }
     this.#watches.clear();
-    this.#stream?.cancel();
+    this.#stream?.ended.abort();
   }
 
   /** Leaves the stream for one to the member that is in use now. */
   reconnect(): void {
     const stream = this.#stream;
     this.#stream = undefined;
-    stream?.cancel();
+    stream?.ended.abort();
     if (this.#watches.size > 0) inBackground(this.#logger, this.#connect());
   }
 
@@ -92,38 +98,48 @@ export class ExternalWatches {
     if (this.#closed || this.#isOpening || this.#stream !== undefined) return;
     clearTimeout(this.#reconnect);
     this.#isOpening = true;
-    let stream: Stream;
     try {
-      stream = await this.#open();
+      const connection = await this.#open();
+      if (!this.#closed) inBackground(this.#logger, this.#follow(connection));
     } catch (err) {
       this.#logger.debug({ err }, 'cannot open the watch stream');
-      if (!this.#closed)
-        this.#reconnect = setTimeout(
-          guarded(this.#logger, () => this.#connect()),
-          reconnectDelayMs,
-        );
-      return;
+      if (!this.#closed) this.#connectLater();
     } finally {
       this.#isOpening = false;
     }
-    this.#stream = guardListeners(this.#logger, stream);
-    stream.on('data', (response: WatchResponse) => {
-      if (this.#stream === stream) this.#receive(response);
-    });
-    const lost = (reason: string) => {
-      if (this.#stream !== stream) return;
-      this.#stream = undefined;
-      if (this.#closed || this.#watches.size === 0) return;
-      this.#logger.warn({ reason, watches: this.#watches.size }, 'the watch stream failed; reconnecting');
-      this.#reconnect = setTimeout(
-        guarded(this.#logger, () => this.#connect()),
-        reconnectDelayMs,
-      );
-    };
-    stream.on('error', (error: ServiceError) => lost(error.message));
-    stream.on('end', () => lost('the server has ended it'));
-    if (this.#closed) stream.cancel();
+  }
+
+  #connectLater(): void {
+    const connect = guarded(this.#logger, () => this.#connect());
+    this.#reconnect = setTimeout(connect, reconnectDelayMs);
+  }
+
+  /** Runs all watches on a new stream, until it ends. */
+  async #follow(connection: Connection): Promise<void> {
+    const stream = { requests: new PassThrough({ objectMode: true }), ended: new AbortController() };
+    this.#stream = stream;
     for (const id of this.#watches.keys()) this.#create(id);
+
+    // With this header, the stream ends when its member has lost the leader, and would tell nothing any more.
+    const options = { headers: { hasleader: 'true' }, signal: stream.ended.signal };
+    const receive = guarded(this.#logger, (response: WatchResponse) => this.#receive(response));
+    let reason = 'the server has ended it';
+    try {
+      for await (const response of connection.stream('/etcdserverpb.Watch/Watch', stream.requests, options))
+        if (this.#stream === stream) receive(WatchResponse.decode(response));
+    } catch (error) {
+      reason = errorMessage(error);
+    }
+
+    if (this.#stream !== stream) return;
+    this.#stream = undefined;
+    if (this.#closed || this.#watches.size === 0) return;
+    this.#logger.warn({ reason, watches: this.#watches.size }, 'the watch stream failed; reconnecting');
+    this.#connectLater();
+  }
+
+  #send(requestUnion: WireRequest['requestUnion']): void {
+    this.#stream?.requests.write(Buffer.from(WireRequest.encode({ requestUnion }).finish()));
   }
 
   #create(id: bigint): void {
@@ -140,7 +156,7 @@ export class ExternalWatches {
       watchId: id,
       fragment: true,
     };
-    this.#stream?.write({ requestUnion: { $case: 'createRequest', value } });
+    this.#send({ $case: 'createRequest', value });
   }
 
   #cancel(id: bigint): void {
@@ -148,11 +164,11 @@ export class ExternalWatches {
     if (watch === undefined) return;
     watch.over = true;
     this.#watches.delete(id);
-    this.#stream?.write({ requestUnion: { $case: 'cancelRequest', value: { watchId: id } } });
+    this.#send({ $case: 'cancelRequest', value: { watchId: id } });
   }
 
   #requestProgress(): void {
-    this.#stream?.write({ requestUnion: { $case: 'progressRequest', value: {} } });
+    this.#send({ $case: 'progressRequest', value: {} });
   }
 
   #receive(response: WatchResponse): void {

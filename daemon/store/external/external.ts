@@ -1,10 +1,10 @@
-import type { ServiceError } from '@grpc/grpc-js';
 import {
   CompactionRequest,
   CompactionResponse,
   LeaseGrantRequest,
   LeaseGrantResponse,
-  type LeaseKeepAliveResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
   LeaseLeasesRequest,
   LeaseLeasesResponse,
   LeaseRevokeRequest,
@@ -13,7 +13,7 @@ import {
   LeaseTimeToLiveResponse,
   MemberListRequest,
   MemberListResponse,
-  type SnapshotResponse,
+  SnapshotResponse,
   StatusRequest,
   StatusResponse,
 } from '../../../proto/generated/etcd/messages.ts';
@@ -44,7 +44,7 @@ import type {
   WatchRequest,
 } from '../store.ts';
 import { storeError } from '../store-error-table.ts';
-import { asStoreError } from './connection.ts';
+import type { Connection } from './connection.ts';
 import { Endpoints, type EndpointsOptions } from './endpoints.ts';
 import { ExternalWatches } from './external-watch.ts';
 
@@ -62,8 +62,7 @@ export class ExternalStore implements Store {
   constructor(options: ExternalStoreOptions) {
     this.#timeoutMs = options.timeout ?? 7000;
     this.#endpoints = new Endpoints(options, () => this.#watches.reconnect());
-    const open = () => this.#endpoints.use(true, (connection) => connection.watchStream());
-    this.#watches = new ExternalWatches(open, options.logger);
+    this.#watches = new ExternalWatches(() => this.#connection(), options.logger);
   }
 
   /** Why no endpoint could be used at the last check. Only kept with several endpoints or a guard. */
@@ -74,6 +73,10 @@ export class ExternalStore implements Store {
   /** Logs in, if there is a user to log in as, and makes sure that somebody answers. */
   async connect(): Promise<void> {
     await this.status();
+  }
+
+  #connection(): Promise<Connection> {
+    return this.#endpoints.use(true, (connection) => connection);
   }
 
   #read(path: string, request: Uint8Array): Promise<Buffer> {
@@ -129,22 +132,12 @@ export class ExternalStore implements Store {
     LeaseRevokeResponse.decode(await this.#write('/etcdserverpb.Lease/LeaseRevoke', request));
   }
 
-  leaseKeepAlive(id: bigint): Promise<{ ttl: number }> {
-    return this.#endpoints.use(
-      true,
-      ({ lease, metadata }) =>
-        new Promise((resolve, reject) => {
-          const call = lease.leaseKeepAlive(metadata, { deadline: Date.now() + this.#timeoutMs });
-          call.on('data', (response: LeaseKeepAliveResponse) => {
-            call.end();
-            const ttl = Number(response.TTL);
-            if (ttl <= 0) reject(storeError('lease_not_found'));
-            else resolve({ ttl });
-          });
-          call.on('error', (error: ServiceError) => reject(asStoreError(error)));
-          call.write({ ID: id });
-        }),
-    );
+  /** A stream of one request has one response, as a unary call does. */
+  async leaseKeepAlive(id: bigint): Promise<{ ttl: number }> {
+    const request = LeaseKeepAliveRequest.encode({ ID: id }).finish();
+    const { TTL } = LeaseKeepAliveResponse.decode(await this.#read('/etcdserverpb.Lease/LeaseKeepAlive', request));
+    if (TTL <= 0n) throw storeError('lease_not_found');
+    return { ttl: Number(TTL) };
   }
 
   async leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseStatus> {
@@ -160,14 +153,8 @@ export class ExternalStore implements Store {
   }
 
   async *snapshot(): AsyncIterable<Buffer> {
-    const call = await this.#endpoints.use(true, ({ maintenance, metadata }) => maintenance.snapshot({}, metadata));
-    try {
-      for await (const response of call as AsyncIterable<SnapshotResponse>) yield response.blob;
-    } catch (error) {
-      throw asStoreError(error as ServiceError);
-    } finally {
-      call.cancel();
-    }
+    const responses = (await this.#connection()).stream('/etcdserverpb.Maintenance/Snapshot', Buffer.alloc(0));
+    for await (const response of responses) yield SnapshotResponse.decode(response).blob;
   }
 
   async members(): Promise<readonly Member[]> {
