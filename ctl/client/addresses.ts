@@ -9,51 +9,48 @@ import { UsageError } from '../command-line/usage-error.ts';
 export interface Address {
   readonly host: string;
   readonly port: number;
-  /** compat(0.3.0): The port of the Kubernetes API, which has no control API on servers of 0.3.0 and earlier. */
-  readonly isApiPort?: boolean;
+  /** Absent if the user has named the port. */
+  readonly controlPort?: number | undefined;
 }
 
-export const defaultControlPort = 6440;
+const defaultControlPort = 6440;
 
-export function apiAddressOf(url: string): Address {
+export function apiAddressOf(url: string, controlPort = defaultControlPort): Address {
   const { host, port } = originOf(new URL(url));
-  return { host, port, isApiPort: true };
+  return { host, port, controlPort };
 }
 
-const defaultAddresses = (host: string): Address[] => [
-  { host, port: defaultControlPort },
-  { host, port: defaultApiPort, isApiPort: true },
+const defaultAddress = (host: string): Address => ({ host, port: defaultApiPort, controlPort: defaultControlPort });
+
+/** compat(0.6.0): While it waits for a quorum, a server of that release answers only at its control port. */
+export const withControlPorts = (addresses: readonly Address[]): Address[] => [
+  ...addresses,
+  ...addresses.flatMap(({ host, controlPort: port }) => (port === undefined ? [] : { host, port })),
 ];
 
 /** Reads `--server`: `host`, `host:port`, the API's URL, or a gRPC target such as `dns:///host:port` or `ipv4:a:port,b:port`. */
 export function addressesOfFlag(server: string): Address[] {
-  if (server.startsWith('https://') && URL.canParse(server))
-    return [apiAddressOf(server), { host: hostOf(server), port: defaultControlPort }];
+  if (server.startsWith('https://') && URL.canParse(server)) return [apiAddressOf(server)];
   const list = /^(?:dns|ipv[46]):\/*(?!\d+$)(.+)$/.exec(server)?.[1]?.split(',') ?? [server];
-  return list.flatMap((text) => {
-    if (isIP(text) === 6) return defaultAddresses(text);
+  return list.map((text) => {
+    if (isIP(text) === 6) return defaultAddress(text);
     const [, host, port] = /^([^\s:/,@]+|\[[^\]]+\])(?::(\d+))?$/.exec(text) ?? [];
     if (host === undefined || Number(port) < 1 || Number(port) > 65535)
       throw new UsageError(`--server ${server}: expected an https:// URL or host[:port], with a port from 1 to 65535`);
-    return port === undefined
-      ? defaultAddresses(unbracketHost(host))
-      : { host: unbracketHost(host), port: Number(port) };
+    return port === undefined ? defaultAddress(unbracketHost(host)) : { host: unbracketHost(host), port: Number(port) };
   });
 }
 
 /**
  * The hosts of a cluster that are of one address family, in the order to try them. Those of each server go first: an address that
- * the servers share moves with the lead, and what changes the lead could not answer. The API's port follows the control port,
- * which also answers while a server waits for its quorum.
+ * the servers share moves with the lead, and what changes the lead could not answer.
  */
 export function addressesOfContext({
   server,
   servers = [],
-  controlPort: port = defaultControlPort,
+  controlPort,
 }: Pick<KubeconfigContext, 'server' | 'servers' | 'controlPort'>): Address[] {
-  const named = hostOf(server);
-  const family = isIP(named);
-  const hosts = family === 0 ? [named] : [...new Set([...servers.map(hostOf), named])];
-  const apis = [...new Set([...(family === 0 ? [] : servers), server])].map(apiAddressOf);
-  return [...hosts.map((host) => ({ host, port })), ...apis].filter(({ host }) => isIP(host) === family);
+  const family = isIP(hostOf(server));
+  const urls = new Set([...(family === 0 ? [] : servers), server]);
+  return [...urls].map((url) => apiAddressOf(url, controlPort)).filter(({ host }) => isIP(host) === family);
 }

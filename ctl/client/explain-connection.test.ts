@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
 import net, { type AddressInfo, createServer, type Server as TcpServer } from 'node:net';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
-import { Server, type ServiceError, status } from '@grpc/grpc-js';
+import { Server, status } from '@grpc/grpc-js';
 import t from 'tap';
 import { type KubeconfigContext, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { type GrpcServerTls, serverCredentials } from '../../daemon/pki/testing/grpc-credentials.ts';
@@ -15,7 +15,6 @@ import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { ControlService, type StatusRequest, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { exitCodeOf } from '../command-line/exit-codes.ts';
 import { connectToSource, sourceContext } from '../migrate/export/source-api.ts';
-import { call } from './call.ts';
 import { connect } from './connection.ts';
 
 const inDays = (days: number) => new Date(Date.now() + days * 86_400_000);
@@ -51,6 +50,7 @@ function serve(server: Server, tls: GrpcServerTls): Promise<number> {
 
 const controlTls = { ...(await serving('balsa-control')), clientCa: ca.cert };
 const control = await grpcServer(controlTls, { code: status.UNAVAILABLE, details: 'busy' });
+const at = (port: number) => ({ server: `https://127.0.0.1:${port}` });
 const api = await portOf(createTlsServer(await serving('kubernetes')));
 const plain = await portOf(createHttpServer());
 // The port of a client: nothing can listen there meanwhile.
@@ -69,18 +69,18 @@ syncBuiltinESMExports();
 let files = 0;
 function kubeconfigWith(changes: Partial<KubeconfigContext>): string {
   const path = join(directory, String(files++));
-  const context = { server: `https://127.0.0.1:${closed}`, controlPort: control, ca: ca.cert, ...ann, ...changes };
+  const context = { ...at(control), controlPort: closed, ca: ca.cert, ...ann, ...changes };
   writeFileSync(path, writeKubeconfig('balsa', 'ann', context));
   return path;
 }
 
 async function failure(changes: Partial<KubeconfigContext>, port?: number): Promise<string> {
   try {
-    const client = connect({ kubeconfig: kubeconfigWith(changes), ...(port && { server: `127.0.0.1:${port}` }) });
-    await call((done) => client.status({}, done)).finally(() => client.close());
+    using client = connect({ kubeconfig: kubeconfigWith(changes), ...(port && { server: `127.0.0.1:${port}` }) });
+    await client.status({});
     return 'no failure';
   } catch (error) {
-    return `${exitCodeOf(error)} ${(error as ServiceError).details ?? (error as Error).message}`;
+    return `${exitCodeOf(error)} ${(error as Error).message}`;
   }
 }
 
@@ -89,18 +89,15 @@ t.test('each cause has its own report, and its exit code', async (t) => {
   const serverOf = async (days: number) => portOf(createTlsServer(await serving('balsa-control', ca, days)));
   const cases: [RegExp, Partial<KubeconfigContext>, number?][] = [
     [/^5 busy$/, {}],
-    [/^5 busy$/, { controlPort: closed, server: `https://localhost:${control}` }],
-    [/^5 cannot connect to 127.0.0.1:\d+: nothing listens/, { controlPort: closed }],
-    [
-      /nothing listens.*\n.*\nhint: the Kubernetes API answers/,
-      { controlPort: closed, server: `https://127.0.0.1:${api}` },
-    ],
+    [/^5 busy$/, { server: `https://localhost:${control}` }],
+    [/^5 busy$/, { ...at(closed), controlPort: control }],
+    [/^5 busy$/, at(closed), control],
+    [/^5 cannot connect to 127.0.0.1:\d+: nothing listens/, at(closed)],
     [new RegExp(`from --server.*\nhint: .* use --server 127.0.0.1:${control}$`), {}, closed],
     [/^5 .*not Balsa's control API: .*"CN=kubernetes", of the kubeconfig's CA/, {}, api],
     [/^5 .*not Balsa's control API: .* of an unknown CA/, { ca: otherCa.cert }, api],
     [/^5 .*does not speak TLS/, {}, plain],
-    [/^1 .* is the port where nodes join/, {}, await grpcServer(await serving('balsa-control'))],
-    [/^1 .*does not implement/, {}, await grpcServer(controlTls)],
+    [/^1 the server is too old for this .*does not implement/, {}, await grpcServer(controlTls)],
     [
       /^5 .*wrong CA.*\n.*context "ann@balsa" of the kubeconfig .* \(from --kubeconfig\)\n.*rotation/,
       { ca: otherCa.cert },
@@ -114,13 +111,12 @@ t.test('each cause has its own report, and its exit code', async (t) => {
     [/^4 the server refuses the credential: the node was removed\nnote: .*kubeconfig/, {}, refusing],
     [/^5 .*certificate-authority is not a PEM certificate/, { ca: 'text' }],
     [/^1 .*client-key does not belong/, { key: otherCa.key }],
-    [/^5 .*0.4.0 and earlier take no tokens.*\n.*\nhint: upgrade the servers/, { token: 'token' }],
     [/^1 .*is not a URL/, { server: '127.0.0.1:6443' }],
   ];
   for (const [report, changes, port] of cases) t.match(await failure(changes, port), report);
   t.throws(() => connect({ kubeconfig: directory }), /\(from --kubeconfig\): it is a directory/);
   usualPorts.set(10250, await portOf(createTlsServer(await serving('agent'))));
-  t.match(await failure({ controlPort: closed }), /hint: that host runs a kubelet but no API/);
+  t.match(await failure(at(closed)), /hint: that host runs a kubelet, but no API/);
 });
 
 t.test('a timeout on a server that has no leader', async (t) => {
@@ -130,48 +126,26 @@ t.test('a timeout on a server that has no leader', async (t) => {
   const answer = ({ request }: { request: StatusRequest }, done: Done) =>
     request.withoutWorkloads ? done(null, leaderless) : done({ code: status.DEADLINE_EXCEEDED, details: 'Timeout' });
   server.addService({ status: ControlService.status }, { status: answer });
-  t.match(
-    await failure({ controlPort: await serve(server, controlTls) }),
-    /^5 .*no quorum.* a majority of a, b \(Timeout\)\n/,
-  );
+  t.match(await failure(at(await serve(server, controlTls))), /^5 .*no quorum.* a majority of a, b \(Timeout\)\n/);
 });
 
 t.test('a server of another CA is shown no certificate', async (t) => {
   const shown: unknown[] = [];
   const tls = { ...(await serving('balsa-control', otherCa)), requestCert: true, rejectUnauthorized: false };
   const server = createTlsServer(tls, (socket) => shown.push(socket.getPeerCertificate()?.subject));
-  t.match(await failure({ controlPort: await portOf(server) }), /wrong CA/);
+  t.match(await failure(at(await portOf(server))), /wrong CA/);
   await new Promise((resolve) => server.close(resolve));
   t.same(shown.filter(Boolean), []);
 });
 
-t.test('no call reaches a server of another CA, or one that ignores impersonation', async (t) => {
+t.test('no call reaches a server of another CA', async (t) => {
   let calls = 0;
-  const review = { body: Buffer.from('{"status":{"userInfo":{"username":"ann"}}}') };
-  function counting(tls: GrpcServerTls): Promise<number> {
-    type Done = (error: object | null, reply?: object) => void;
-    const server = new Server();
-    server.addService(
-      { status: ControlService.status, write: ControlService.write },
-      {
-        status: (_: unknown, done: Done) => done({ details: `call ${++calls}` }),
-        write: (_: unknown, done: Done) => done(null, review),
-      },
-    );
-    return serve(server, tls);
-  }
+  const server = new Server();
+  const count = (_: unknown, done: (error: object) => void) => done({ details: `call ${++calls}` });
+  server.addService({ status: ControlService.status }, { status: count });
   t.match(
-    await failure({ token: 'token', controlPort: await counting(await serving('balsa-control', otherCa)) }),
+    await failure({ token: 'token', ...at(await serve(server, await serving('balsa-control', otherCa))) }),
     /wrong CA/,
-  );
-
-  const kubeconfig = kubeconfigWith({ controlPort: await counting(controlTls) });
-  writeFileSync(kubeconfig, readFileSync(kubeconfig, 'utf8').replace(/^( +)client-key-data/m, '$1as: bob\n$&'));
-  const client = connect({ kubeconfig });
-  t.teardown(() => client.close());
-  await t.rejects(
-    call((done) => client.status({}, done)),
-    /"as: bob", which a server of 0.4.0 or earlier ignores/,
   );
   t.equal(calls, 0);
 });
@@ -190,7 +164,7 @@ t.test('a command does not wait for ever for a server that is frozen', async (t)
       mock.timers.tick(10_000);
     });
   });
-  t.match(await failure({ controlPort: await portOf(server) }), /^5 .*accepts connections, but nothing answers/);
+  t.match(await failure(at(await portOf(server))), /^5 .*accepts connections, but nothing answers/);
   t.equal(connections, 2, 'the call and the probe');
 });
 
@@ -198,7 +172,7 @@ t.test('the API of a cluster that is moved', async (t) => {
   const read = (changes: Partial<KubeconfigContext>) =>
     connectToSource(sourceContext(kubeconfigWith(changes), undefined)).bytes('/version');
   const server = `https://127.0.0.1:${api}`;
-  await t.rejects(read({}), /nothing listens.*\n.*"ann@balsa".*\nhint: the old cluster must be running/);
+  await t.rejects(read(at(closed)), /nothing listens.*\n.*"ann@balsa".*\nhint: the old cluster must be running/);
   await t.rejects(read({ server }), /lacks the name 127.0.0.1: it has "DNS:kubernetes"\n.*\n.*tls-san\+=/);
   await t.rejects(read({ server, ca: otherCa.cert }), /unknown CA/);
 });

@@ -1,23 +1,22 @@
 // Says why the control API cannot be used: the cause, where the address and the credential come from, and the way out.
 
-import { type ChannelInterface, credentials, Metadata, status } from '@grpc/grpc-js';
-import { hostPort, httpsUrl } from '../../daemon/lib/host-port.ts';
+import { hostPort } from '../../daemon/lib/host-port.ts';
 import { serverNameFor } from '../../daemon/lib/tls-server-names.ts';
 import {
-  acceptsAnyClient,
   type ConnectionFault,
   type FaultKind,
   faultRemedies,
   findConnectionFault,
   quoted,
 } from '../../daemon/transport/connection-fault.ts';
+import type { Channel } from '../../daemon/transport/grpc/channel.ts';
 import { controlServerName } from '../../daemon/transport/grpc/channel-options.ts';
+import { serviceClient } from '../../daemon/transport/grpc/service-client.ts';
 import { type HttpProxy, originOf } from '../../daemon/transport/http/proxy-environment.ts';
-import { ControlClient, type StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type Address, defaultControlPort } from './addresses.ts';
+import { ControlService } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { Address } from './addresses.ts';
 import { expiryOfToken } from './credentials/credential.ts';
 import type { UserCredentials } from './credentials/user-credentials.ts';
-import { hasCode } from './errors.ts';
 import { describeKubeconfig, type FoundKubeconfig } from './find-kubeconfig.ts';
 import { pemProblem } from './kubeconfig-problems.ts';
 import { proxyOfKubeconfig } from './proxy-route.ts';
@@ -40,7 +39,6 @@ interface Explanation {
 
 const controlApi = { name: controlServerName, servername: serverNameFor('control') };
 const kubeletPort = 10250;
-const apiRelayPort = 6444;
 /** For the other ports of a host, which only add detail. */
 const otherPortTimeoutMs = 2000;
 const statusTimeoutMs = 3000;
@@ -48,31 +46,20 @@ const statusTimeoutMs = 3000;
 export const newKubeconfigAdvice =
   "get a new kubeconfig: on a server run sudo balsactl kubeconfig, or copy admin.kubeconfig from the server's data directory";
 
-/** Whether a part of this cluster answers on the port: the one with `name` in its certificate, or any. */
-async function answers({ kubeconfig, proxy }: Attempt, address: Address, name?: string): Promise<boolean> {
-  const target = { ...address, proxy, name: name ?? address.host, ca: kubeconfig.context.ca };
-  const fault = await findConnectionFault(target, otherPortTimeoutMs);
-  return fault === undefined || (name === undefined && fault.kind === 'other-name');
-}
-
 /** Looks at the host's other ports, to tell a wrong port from an agent and from a stopped server. */
-async function hintFromOtherPorts(attempt: Attempt, { host, port }: Address): Promise<string | undefined> {
-  const { server, controlPort = defaultControlPort } = attempt.kubeconfig.context;
+async function hintFromOtherPorts(
+  { kubeconfig, proxy }: Attempt,
+  { host, port }: Address,
+): Promise<string | undefined> {
+  const { server, ca } = kubeconfig.context;
   const apiPort = originOf(new URL(server)).port;
-  const otherPorts = [...new Set([controlPort, defaultControlPort])].filter((other) => other !== port);
-  const [hasApi, hasKubelet, ...hasControl] = await Promise.all([
-    answers(attempt, { host, port: apiPort }, 'kubernetes'),
-    answers(attempt, { host, port: kubeletPort }),
-    ...otherPorts.map((other) => answers(attempt, { host, port: other }, controlServerName)),
+  const [ofApi, ofKubelet] = await Promise.all([
+    apiPort !== port && findConnectionFault({ host, port: apiPort, proxy, ca, ...controlApi }, otherPortTimeoutMs),
+    findConnectionFault({ host, port: kubeletPort, proxy, ca, name: host }, otherPortTimeoutMs),
   ]);
-  const found = otherPorts.find((_, index) => hasControl[index]);
-  if (found !== undefined)
-    return `the control API of this cluster is on port ${found}: use --server ${hostPort(host, found)}`;
-  // An agent's own kubeconfig names its relay.
-  if (hasApi && apiPort !== apiRelayPort)
-    return `the Kubernetes API answers on port ${apiPort} there, so try --server ${httpsUrl(host, apiPort)}. A server of 0.3.0 or earlier needs its --control-port open (default ${defaultControlPort}). If balsad is just starting or stopping, try again`;
-  if (hasKubelet)
-    return 'that host runs a kubelet but no API, as an agent does: name a server with --server <host>, or run balsactl on one';
+  if (ofApi === undefined) return `this cluster answers on port ${apiPort}: use --server ${hostPort(host, apiPort)}`;
+  if (ofKubelet === undefined || ofKubelet.kind === 'other-name')
+    return 'that host runs a kubelet, but no API answers there. If it is an agent, name a server with --server <host>, or run balsactl on one';
   return undefined;
 }
 
@@ -90,23 +77,15 @@ function explainClosedPort({ host }: Address, cause: string): Explanation {
     };
   return {
     cause: `${cause}, though balsad runs on this host (process ${pid})`,
-    hint: 'it is still starting (systemctl status balsad says what it waits for), is an agent, or has another --control-port or --bind-address',
+    hint: 'it is still starting (systemctl status balsad says what it waits for), is an agent, or has another --api-port or --bind-address',
   };
 }
 
 /** The connection faults that a wrong port number can also cause. */
 const wrongPortKinds: readonly FaultKind[] = ['refused', 'dropped', 'frozen', 'not-tls', 'other-ca', 'other-name'];
 
-/** compat(0.4.0) */
-const takesNoTokens: ConnectionFault = {
-  kind: 'client-refused',
-  cause: 'the server requires a client certificate: servers of 0.4.0 and earlier take no tokens from balsactl',
-};
-
 async function explainFault(attempt: Attempt, address: Address, fault: ConnectionFault): Promise<Explanation> {
   const { kind, certificate } = fault;
-  if (fault === takesNoTokens)
-    return { cause: fault.cause, hint: 'upgrade the servers; until then, use kubectl or a client certificate' };
   if (kind === 'client-refused')
     return {
       cause: fault.cause,
@@ -152,22 +131,13 @@ export async function explainNoConnection(attempt: Attempt): Promise<string | un
   const kinds = Object.keys(faultRemedies);
   const probes = addresses.map(async (address) => {
     const target = { ...address, proxy, client, ca: kubeconfig.context.ca, ...controlApi };
-    let fault = await findConnectionFault(target);
-    if (fault === undefined && client === undefined && !(await acceptsAnyClient(target))) fault = takesNoTokens;
+    const fault = await findConnectionFault(target);
     return fault && { address, fault, step: kinds.indexOf(fault.kind) };
   });
   const found = (await Promise.all(probes)).filter((each) => each !== undefined);
   if (found.length < addresses.length) return undefined;
-  // compat(0.3.0): The API's port adds nothing if it fails at an earlier step than the control port, or if it is an earlier release's.
-  const addsNothing = (api: (typeof found)[number]): boolean =>
-    found.some(
-      ({ address, step }) =>
-        !address.isApiPort && address.host === api.address.host && (api.step < step || api.fault.kind === 'other-name'),
-    );
   // The server that answered furthest tells the most.
-  const telling = found
-    .filter((each) => !(each.address.isApiPort && addsNothing(each)))
-    .sort((a, b) => b.step - a.step);
+  const telling = found.sort((a, b) => b.step - a.step);
   const explained = await Promise.all(
     telling.map(async ({ address, fault }) => ({ address, ...(await explainFault(attempt, address, fault)) })),
   );
@@ -197,38 +167,21 @@ export function explainRefusal(attempt: Attempt, reason: string): string {
   return report(attempt, [`the server refuses the token: ${cause}`], hint);
 }
 
-function askStatus(channel: ChannelInterface): Promise<{ error: unknown; reply: StatusResponse | undefined }> {
-  const client = new ControlClient('', credentials.createInsecure(), { channelOverride: channel });
-  const options = { deadline: Date.now() + statusTimeoutMs };
-  return new Promise((resolve) =>
-    client.status({ withoutWorkloads: true }, new Metadata(), options, (error, reply) => resolve({ error, reply })),
-  );
-}
-
 /** For a server that answers, but cannot serve the request. Returns undefined unless the store has no leader. */
 export async function explainNoQuorum(
   attempt: Attempt,
-  channel: ChannelInterface,
+  channel: Channel,
   details: string,
 ): Promise<string | undefined> {
-  const { reply } = await askStatus(channel);
-  if (reply?.store?.leaderId !== 0n || reply.store.isExternal) return undefined;
+  const reply = await serviceClient(ControlService, channel).status(
+    { withoutWorkloads: true },
+    { timeoutMs: statusTimeoutMs },
+  );
+  if (reply.store?.leaderId !== 0n || reply.store.isExternal) return undefined;
   const servers = reply.members.map(({ name }) => name).join(', ');
   return report(
     attempt,
     [`the server answers, but has no quorum, which takes a majority of ${servers} (${details})`],
     'start the other servers; balsactl status shows which do not answer',
   );
-}
-
-/** The join API has the control API's certificate, but none of its methods. Returns undefined for any other port. */
-export async function explainJoinPort(attempt: Attempt, channel: ChannelInterface): Promise<string | undefined> {
-  const { addresses, proxy, kubeconfig, isServerFlag } = attempt;
-  const address = addresses[0]!;
-  const target = { ...address, proxy, ca: kubeconfig.context.ca, ...controlApi };
-  if (!isServerFlag || address.port === defaultControlPort || !(await acceptsAnyClient(target))) return undefined;
-  // The control API also accepts clients without a certificate, but has this method in every release.
-  if (!hasCode((await askStatus(channel)).error, status.UNIMPLEMENTED)) return undefined;
-  const hint = (await hintFromOtherPorts(attempt, address)) ?? faultRemedies['not-tls'];
-  return report(attempt, [`${shown(address)} is the port where nodes join, not the control API`], hint);
 }

@@ -1,8 +1,7 @@
-import { status } from '@grpc/grpc-js';
 import { backoffMs } from '../../daemon/lib/backoff.ts';
 import { retry } from '../../daemon/lib/retry.ts';
-import { hasCode } from './errors.ts';
-import { tellWhyWaiting } from './failure-interceptor.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { ExplainedError } from './errors.ts';
 
 /** Long enough for a server to restart, or for another to take the lead. */
 const outageTimeoutMs = 120_000;
@@ -11,10 +10,27 @@ const backoff = { initialMs: 100, maxMs: 1000 };
 
 /** The server is unreachable, has no quorum or is overloaded. Other requests would fail too, and this one may succeed later. */
 export const isOutage = (error: unknown): boolean =>
-  hasCode(error, status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED, status.RESOURCE_EXHAUSTED);
+  hasStatus(
+    error,
+    grpcStatus.unavailable,
+    grpcStatus.deadlineExceeded,
+    grpcStatus.cancelled,
+    grpcStatus.resourceExhausted,
+  );
+
+let lastTold: string | undefined;
+
+/** For a command that repeats a call: says why it waits, once for each cause. */
+export function tellWhyWaiting(error: unknown): void {
+  if (!(error instanceof ExplainedError)) return;
+  // The clock's reading is part of some causes.
+  const cause = error.message.replace(/\d/g, '');
+  if (cause !== lastTold) process.stderr.write(`balsactl: trying again: ${error.message}\n`);
+  lastTold = cause;
+}
 
 /** Repeats `request` during an outage, or while the server refuses it with one of `codes`. */
-export function retrying<T>(request: () => Promise<T>, ...codes: readonly status[]): Promise<T> {
+export function retrying<T>(request: () => Promise<T>, ...codes: readonly number[]): Promise<T> {
   // The timeouts begin with the first failure, since a request may copy a volume for hours before it.
   let firstFailure: number | undefined;
   return retry(request, {
@@ -22,7 +38,7 @@ export function retrying<T>(request: () => Promise<T>, ...codes: readonly status
     isRetryable(error) {
       firstFailure ??= performance.now();
       const failingMs = performance.now() - firstFailure;
-      return isOutage(error) ? failingMs < outageTimeoutMs : hasCode(error, ...codes) && failingMs < refusalTimeoutMs;
+      return isOutage(error) ? failingMs < outageTimeoutMs : hasStatus(error, ...codes) && failingMs < refusalTimeoutMs;
     },
     onRetry: tellWhyWaiting,
   });

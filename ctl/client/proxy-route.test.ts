@@ -9,7 +9,7 @@ t.test('balsactl uses a proxy as kubectl does, except on a server', async (t) =>
   const env = { https_proxy: 'http://me:a%40b@proxy.test:3128' };
   t.strictSame(proxyRoute('192.0.2.1:6440', ['192.0.2.1'], env), {
     target: 'dns:proxy.test:3128',
-    options: { 'grpc.http_connect_target': 'dns:192.0.2.1:6440', 'grpc.http_connect_creds': 'me:a@b' },
+    settings: { 'grpc.http_connect_target': 'dns:192.0.2.1:6440', 'grpc.http_connect_creds': 'me:a@b' },
     proxy: { protocol: 'http', host: 'proxy.test', port: 3128, credentials: 'me:a@b' },
   });
   t.equal(proxyRoute('192.0.2.1:6440', ['192.0.2.1', '192.0.2.9'], env), undefined);

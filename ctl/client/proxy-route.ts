@@ -1,5 +1,4 @@
 import http from 'node:http';
-import type { ClientOptions } from '@grpc/grpc-js';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { hostPort } from '../../daemon/lib/host-port.ts';
@@ -11,7 +10,7 @@ import { isOwnAddress } from './this-host.ts';
 export interface Route {
   /** The address that grpc-js connects to. */
   readonly target: string;
-  readonly options: ClientOptions;
+  readonly settings: Readonly<Record<string, string>>;
   readonly proxy: HttpProxy;
 }
 
@@ -34,10 +33,11 @@ export function proxyOfKubeconfig({ entries }: FoundKubeconfig): HttpProxy | und
 export function routeThrough(proxy: HttpProxy, server: string): Route {
   // grpc-js sends its CONNECT with this agent, which under NODE_USE_ENV_PROXY would proxy it a second time.
   http.globalAgent = new http.Agent();
-  const login = proxy.credentials === undefined ? {} : { 'grpc.http_connect_creds': proxy.credentials };
+  const login: Route['settings'] =
+    proxy.credentials === undefined ? {} : { 'grpc.http_connect_creds': proxy.credentials };
   return {
     target: `dns:${hostPort(proxy.host, proxy.port)}`,
-    options: { 'grpc.http_connect_target': `dns:${server}`, ...login },
+    settings: { 'grpc.http_connect_target': `dns:${server}`, ...login },
     proxy,
   };
 }

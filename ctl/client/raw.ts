@@ -1,19 +1,8 @@
-import type { ControlClient, RawResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from './services.ts';
 
 /** The answer of the Kubernetes API to a GET of `path`, as it arrives. Leaving the loop or aborting `signal` hangs up. */
 export async function* rawChunks(client: ControlClient, path: string, signal?: AbortSignal): AsyncGenerator<Buffer> {
-  signal?.throwIfAborted();
-  const call = client.raw({ path });
-  const cancel = (): void => call.cancel();
-  // Hanging up is an error of the call, which nobody may wait for any more.
-  call.on('error', () => {});
-  signal?.addEventListener('abort', cancel);
-  try {
-    for await (const { chunk } of call as unknown as AsyncIterable<RawResponse>) yield chunk;
-  } finally {
-    signal?.removeEventListener('abort', cancel);
-    cancel();
-  }
+  for await (const { chunk } of client.raw({ path }, { signal })) yield chunk;
 }
 
 /** Returns the first `maxBytes` of the API's response, as text. It is for what a node answers. */

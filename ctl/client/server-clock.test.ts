@@ -1,12 +1,7 @@
-import { Metadata } from '@grpc/grpc-js';
 import t from 'tap';
-import { readingServerClock, serverTime } from './server-clock.ts';
+import { readServerClock, serverTime } from './server-clock.ts';
 
-function answerWith(date?: string): void {
-  const headers = Metadata.fromHttp2Headers({ ...(date && { date }) });
-  const call = { start: (_, listener) => listener.onReceiveMetadata(headers) };
-  readingServerClock({}, () => call).start(new Metadata());
-}
+const answerWith = (date?: string): void => readServerClock({ date });
 
 const ahead = (ms: number): string => new Date(Date.now() + ms).toUTCString();
 const offsetMinutes = (): number => Math.round(serverTime(0) / 60_000);

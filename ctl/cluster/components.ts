@@ -1,8 +1,7 @@
-import { Metadata } from '@grpc/grpc-js';
 import { lastWordsOf } from '../../daemon/health/cluster-components.ts';
-import type { Component, ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
+import type { Component } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { askMembers } from './member-status.ts';
 
 /** The components of each server, keyed by the server's name; undefined for one that does not answer. */
@@ -12,10 +11,7 @@ const statusTimeoutMs = 8000;
 
 /** Without `flags`, only of the server that `client` reaches. */
 export async function readServerComponents(client: ControlClient, flags?: ConnectionFlags): Promise<ServerComponents> {
-  const deadline = Date.now() + statusTimeoutMs;
-  const reply = await call<StatusResponse>((done) =>
-    client.status({ withoutWorkloads: true }, new Metadata(), { deadline }, done),
-  );
+  const reply = await client.status({ withoutWorkloads: true }, { timeoutMs: statusTimeoutMs });
   const answers = flags ? await askMembers(flags, reply) : new Map([[reply.store?.memberId, reply]]);
   const asked = reply.members.filter(({ id }) => flags !== undefined || answers.has(id));
   return new Map(asked.map((member) => [member.name, answers.get(member.id)?.components ?? lastWordsOf(member)]));

@@ -37,16 +37,16 @@ t.test('an archive goes to the API server, unless --server is given or the port 
   upload.write(Buffer.from('archive'), upload.end);
   t.has(await upload.answer, { images: [{ name: '/api/v1/nodes/n/proxy/images?name=a%3A1', id: 'archive' }] });
   const named = await chooseUploadRoute({ kubeconfig, server: '127.0.0.1' }, controlApi);
-  t.throws(() => named('n', ''), /control API/);
+  await t.rejects(named('n', '').answer, /control API/);
   server.close();
   const closed = await chooseUploadRoute({ kubeconfig }, controlApi);
-  t.throws(() => closed('n', ''), /control API/);
+  await t.rejects(closed('n', '').answer, /control API/);
 });
 
 t.test('an API server that does not see the certificate is passed over', async (t) => {
   const { kubeconfig } = await apiServer(t, () => {}, 401);
   const start = await chooseUploadRoute({ kubeconfig }, controlApi);
-  t.throws(() => start('n', ''), /control API/);
+  await t.rejects(start('n', '').answer, /control API/);
 });
 
 const failures: [message: string, exitCode: number, RequestListener][] = [
@@ -61,5 +61,5 @@ for (const [message, exitCode, onUpload] of failures)
     const upload = (await chooseUploadRoute({ kubeconfig }, controlApi))('n', '');
     upload.write(Buffer.from('arch'), () => {});
     const error = await upload.answer.catch((error) => error);
-    t.match([error.details, exitCodeOf(error)], [message, exitCode]);
+    t.match([error.message, exitCodeOf(error)], [message, exitCode]);
   });

@@ -1,16 +1,20 @@
 // The two routes of an archive to a node. Both end in the API server's proxy to the kubelet, which authorizes and audits the upload.
+
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { apiError, isApiError } from '../../daemon/apimachinery/api-error.ts';
 import { askForImages } from '../../daemon/control-api/images.ts';
 import { grpcStatusOf } from '../../daemon/rpc/grpc-status.ts';
 import { successful } from '../../daemon/rpc/rest-response.ts';
+import { GrpcError } from '../../daemon/transport/grpc/status.ts';
 import { type HttpRequest, openRequest, requestText } from '../../daemon/transport/http/client.ts';
 import { originOf } from '../../daemon/transport/http/proxy-environment.ts';
 import { liveAgent } from '../../daemon/transport/tls/live-agent.ts';
-import type { ImagesClient, ImagesResponse } from '../../proto/generated/balsa/control/v1/images.ts';
+import type { ImagesResponse, ImportImagesRequest } from '../../proto/generated/balsa/control/v1/images.ts';
 import { type ConnectionFlags, directApiServers, kubeconfigOf } from '../client/connection.ts';
 import { credentialsOf } from '../client/credentials/user-credentials.ts';
+import { requestsAfter } from '../client/requests.ts';
+import type { ImagesClient } from '../client/services.ts';
 
 /** One archive on its way to one node. */
 export interface Upload<Answer = ImagesResponse> {
@@ -32,13 +36,18 @@ const probeTimeoutMs = 3000;
 const nextServerMs = 250;
 
 function throughControlApi(client: ImagesClient, node: string, name: string, grants: string[]): Upload {
-  const stream = client.import();
-  stream.write({ node, name, grants, chunk: Buffer.alloc(0) });
+  const requests = requestsAfter<ImportImagesRequest>({ node, name, grants, chunk: Buffer.alloc(0) });
+  const cancelled = new AbortController();
+  const firstReply = async (): Promise<ImagesResponse> => {
+    for await (const reply of client.import(requests, cancelled)) return reply;
+    throw new Error('the server ended the import without an answer');
+  };
   return {
-    answer: new Promise((resolve, reject) => stream.on('data', resolve).on('error', reject)),
-    write: (chunk, done) => stream.write({ node: '', name: '', grants: [], chunk }, done),
-    end: () => stream.end(),
-    cancel: () => stream.cancel(),
+    answer: firstReply(),
+    // The caller frees the chunk, which may still be queued.
+    write: (chunk, done) => requests.write({ node: '', name: '', grants: [], chunk: Buffer.from(chunk) }, done),
+    end: () => requests.end(),
+    cancel: () => cancelled.abort(),
   };
 }
 
@@ -58,7 +67,7 @@ function throughApiServer(server: ApiServer, node: string, name: string, grants:
   return {
     answer: askForImages(node, (path) => post(path).then(successful))
       .catch((error: unknown) => {
-        throw isApiError(error) ? Object.assign(new Error(error.message), grpcStatusOf(error)) : error;
+        throw isApiError(error) ? new GrpcError(grpcStatusOf(error).code, error.message) : error;
       })
       .finally(() => request?.writableEnded || request?.destroy()),
     write: (chunk, done) => request?.write(chunk, done),

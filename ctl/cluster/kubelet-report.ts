@@ -1,7 +1,8 @@
 // Reads a document of a node's kubelet, which may answer anything, and for any length of time.
+
 import { parseReport, type Shape } from '../../daemon/lib/report-shape.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawStart } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 
 /** A node may wait two seconds for its disks. The rest is for a busy node and server. */
 const timeoutMs = 5000;

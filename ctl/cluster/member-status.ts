@@ -1,6 +1,4 @@
-import { Metadata } from '@grpc/grpc-js';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
 import { atHost, type ConnectionFlags, connect } from '../client/connection.ts';
 
 /** Milliseconds a server has to say how it is; one that is down must not hold up the others' answers. */
@@ -16,17 +14,9 @@ export async function askMembers(
       if (member.id === reply.store?.memberId) return reply;
       const host = member.clientUrls[0] === undefined ? undefined : new URL(member.clientUrls[0]).hostname;
       if (host === undefined) return undefined;
-      const client = connect(atHost(flags, host));
-      try {
-        const deadline = Date.now() + answerTimeoutMs;
-        return await call<StatusResponse>((done) =>
-          client.status({ withoutWorkloads: true }, new Metadata(), { deadline }, done),
-        );
-      } catch {
-        return undefined; // Shown as a member that does not answer.
-      } finally {
-        client.close();
-      }
+      using client = connect(atHost(flags, host));
+      // A failure is shown as a member that does not answer.
+      return await client.status({ withoutWorkloads: true }, { timeoutMs: answerTimeoutMs }).catch(() => undefined);
     }),
   );
   return new Map(answers.flatMap((each) => (each?.store === undefined ? [] : [[each.store.memberId, each]])));

@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { waitUntilServerMayRestart } from './node-obstacles.ts';
 
 const needed = { obstacles: [{ reason: 'Quorum', message: 'b is down' }] };
@@ -7,9 +7,10 @@ const needed = { obstacles: [{ reason: 'Quorum', message: 'b is down' }] };
 /** Returns the warnings of a wait, in which the server gives these answers or errors. */
 async function restart(seconds: number, ...answers: object[]): Promise<string[]> {
   const client = {
-    listObstacles(_request, _metadata, _options, done) {
+    async listObstacles() {
       const answer = answers.shift();
-      done('code' in answer ? answer : null, answer);
+      if (answer instanceof Error) throw answer;
+      return answer;
     },
   };
   const warnings: string[] = [];
@@ -25,10 +26,7 @@ t.test('a restart waits for the quorum, and names the way to insist', async (t) 
 });
 
 t.test('without an answer it says so, and goes on', async (t) => {
-  t.strictSame(await restart(60, { code: status.UNIMPLEMENTED, details: 'unknown method' }), [
-    'not checked whether the quorum needs a: the server is of 0.5.0 or earlier',
-  ]);
-  t.strictSame(await restart(60, { code: status.UNAVAILABLE, details: 'no leader' }), [
+  t.strictSame(await restart(60, new GrpcError(grpcStatus.unavailable, 'no leader')), [
     'not checked whether the quorum needs a: no leader',
   ]);
 });

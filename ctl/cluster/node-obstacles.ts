@@ -1,38 +1,28 @@
 // Asks a server whether a node may go now.
-import { Metadata, status } from '@grpc/grpc-js';
+
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import {
   Departure,
   type NodeObstacle,
   type NodeObstaclesRequest,
-  type NodeObstaclesResponse,
-  type NodesClient,
 } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { call } from '../client/call.ts';
-import { hasCode, messageOf } from '../client/errors.ts';
+import type { NodesClient } from '../client/services.ts';
 
 const answerTimeoutMs = 20_000;
 const restartPollMs = 1000;
 
 export interface ObstacleAnswer {
   readonly obstacles: readonly NodeObstacle[];
-  /** Why there is no answer. The caller then says so, and goes on as releases without this question did. */
+  /** Why there is no answer. The caller then says so, and goes on. */
   readonly whyUnknown?: string;
 }
 
 export async function askObstacles(client: NodesClient, request: NodeObstaclesRequest): Promise<ObstacleAnswer> {
-  const deadline = Date.now() + answerTimeoutMs;
   try {
-    return await call<NodeObstaclesResponse>((done) =>
-      client.listObstacles(request, new Metadata(), { deadline }, done),
-    );
+    return await client.listObstacles(request, { timeoutMs: answerTimeoutMs });
   } catch (error) {
-    // compat(0.5.0)
-    const isOld = hasCode(error, status.UNIMPLEMENTED);
-    return {
-      obstacles: [],
-      whyUnknown: isOld ? 'the server is of 0.5.0 or earlier' : messageOf(error).split('\n')[0]!,
-    };
+    return { obstacles: [], whyUnknown: errorMessage(error).split('\n')[0]! };
   }
 }
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { explainRefusedEdit, whyNotApplied } from './settings.ts';
+import { whyNotApplied } from './settings.ts';
 
 const row = (server, name, state, message = '') => ({ server, name, state, message });
 
@@ -12,13 +12,4 @@ t.test('a restart that hangs is blamed on the component that stops first', async
 t.test('a component that has failed gives its own message', async (t) => {
   const unfinished = [row('a', 'api', 'failed', 'no such file'), row('a', 'join', 'waiting')];
   t.strictSame(whyNotApplied(unfinished, unfinished), ['a: no such file']);
-});
-
-t.test('a server of 0.5.0 that refuses += is called too old, and a wrong option is not', async (t) => {
-  const refusalOf = (name: string) => new Error(`unknown option "${name}": balsactl config lists them`);
-  t.match(explainRefusedEdit(refusalOf('tls-san+'), [{ name: 'tls-san+', value: 'a' }]), {
-    message: /too old for \+=.* tls-san=$/,
-  });
-  const typo = refusalOf('tls-sam');
-  t.equal(explainRefusedEdit(typo, [{ name: 'tls-sam+', value: 'a' }]), typo);
 });

@@ -4,19 +4,17 @@ import { parseDuration } from '../../daemon/apimachinery/duration.ts';
 import { findOption, flagOf } from '../../daemon/config/cluster-settings.ts';
 import { splitOperator } from '../../daemon/config/list-edits.ts';
 import { type OfServer, ofEveryServer } from '../../daemon/health/cluster-components.ts';
-import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import { asksForPatience } from '../../daemon/node-loss/rules/early-replacement.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type {
-  ChangeSettingsResponse,
   ListSettingsResponse,
   ReceiverAnswer,
   SettingChange,
 } from '../../proto/generated/balsa/control/v1/settings.ts';
-import { call, withServer } from '../client/call.ts';
+import { SettingsService } from '../../proto/generated/balsa/control/v1/settings.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { withSettings } from '../client/settings-client.ts';
+import { withServer, withService } from '../client/connection.ts';
 import { askMembers } from './member-status.ts';
 
 const pollMs = 1000;
@@ -29,7 +27,7 @@ const settingsComponents = /^(settings|applied-settings|options$|api$|join$)/;
 const repositoryComponents = /^volume-backups(\/repository)?$/;
 
 export const listOptions = (program: Command): Promise<ListSettingsResponse> =>
-  withSettings(program, (client) => call<ListSettingsResponse>((done) => client.list({}, done)));
+  withService(program, SettingsService, (client) => client.list({}));
 
 /** Undefined if other settings overrule it, or if the settings cannot be read, which only administrators may. */
 export async function readFastFailover(program: Command): Promise<boolean | undefined> {
@@ -74,9 +72,7 @@ async function waitUntilApplied(
 ): Promise<Applied> {
   const since = performance.now();
   const onceApplied = async (): Promise<Applied | undefined> => {
-    const reply = await withServer(program, (client) =>
-      call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)),
-    );
+    const reply = await withServer(program, (client) => client.status({ withoutWorkloads: true }));
     const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
     const components = ofEveryServer(reply, answers, ({ components }) => components);
     const open = components.filter(
@@ -92,9 +88,7 @@ async function waitUntilApplied(
       );
     if (open.some(({ state }) => state !== 'unhealthy')) return undefined;
     if (answers.size < reply.members.length && performance.now() - since < silenceTimeoutMs) return undefined;
-    const unaware = reply.members.filter(
-      ({ id }) => !answers.get(id)?.components.some(({ name }) => name === 'settings'),
-    );
+    const unaware = reply.members.filter(({ id }) => !answers.has(id));
     const ofOptions = components
       .filter(({ name }) => name === 'options')
       .flatMap(({ message }) => message.split('; '))
@@ -102,24 +96,12 @@ async function waitUntilApplied(
     const warnings = [
       ...messagesOf(open),
       ...new Set(ofOptions),
-      ...unaware.map(({ name }) => `${name} does not answer or is not upgraded, and follows later`),
+      ...unaware.map(({ name }) => `${name} does not answer, and follows later`),
     ];
     return { warnings, isRepositoryClosed: open.some(({ name }) => repositoryComponents.test(name)) };
   };
   await delay(pollMs);
   return (await pollUntil(onceApplied, { intervalMs: pollMs })) ?? { warnings: [], isRepositoryClosed: false };
-}
-
-/** compat(0.5.0): Such a server takes `tls-san+` for the name of an option, and stores nothing. */
-export function explainRefusedEdit(error: unknown, changes: readonly SettingChange[]): unknown {
-  for (const { name } of changes) {
-    const { option, operator } = splitOperator(name);
-    if (operator !== undefined && errorMessage(error).includes(`unknown option ${JSON.stringify(name)}`))
-      return new Error(
-        `the server asked is too old for ${operator}=, so nothing was changed: upgrade it, or set the whole list with ${option}=`,
-      );
-  }
-  return error;
 }
 
 /** Stores the changes, and resolves once the servers run with them. Unless forced, a server tries them first. */
@@ -128,11 +110,7 @@ export async function changeSettings(
   changes: SettingChange[],
   { force = false, onStored }: { readonly force?: boolean | undefined; readonly onStored?: () => void },
 ): Promise<Applied & { readonly tests: readonly ReceiverAnswer[] }> {
-  const { answers: tests } = await withSettings(program, (client) =>
-    call<ChangeSettingsResponse>((done) => client.change({ changes, force }, done)),
-  ).catch((error: unknown) => {
-    throw explainRefusedEdit(error, changes);
-  });
+  const { answers: tests } = await withService(program, SettingsService, (client) => client.change({ changes, force }));
   onStored?.();
   const flags = changes.flatMap(({ name }) => findOption(splitOperator(name).option) ?? []).map(flagOf);
   const setsBackups = changes.some(({ name }) => findOption(name)?.name === 'backupConfig');

@@ -1,10 +1,10 @@
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import * as shape from '../../daemon/lib/report-shape.ts';
 import type { LocalPath } from '../../daemon/volumes/directories/rules/volume.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { readKubeletReport } from './kubelet-report.ts';
 
-/** compat(0.2.0): A node of an earlier release answers with its summary, which the query keeps short. */
-const route = 'stats/volumes?only_cpu_and_memory=true';
+const route = 'stats/volumes';
 
 /** A field is absent while it is not known. */
 export interface VolumeUsage {
@@ -28,8 +28,8 @@ const directoryShape = shape.fields<DirectoryStats>({
   inodesUsed: amount,
   availableBytes: amount,
 });
-const statsShape = shape.fields<{ volumes?: DirectoryStats[] | undefined }>({
-  volumes: shape.optional(shape.list(directoryShape, Infinity)),
+const statsShape = shape.fields<{ volumes: DirectoryStats[] }>({
+  volumes: shape.list(directoryShape, Infinity),
 });
 
 export interface Usages {
@@ -38,25 +38,19 @@ export interface Usages {
   readonly problems: readonly string[];
 }
 
-async function askNode(client: ControlClient, node: string): Promise<DirectoryStats[]> {
-  const { volumes } = await readKubeletReport(client, node, route, statsShape);
-  if (volumes === undefined) throw new Error('its release does not measure volumes');
-  return volumes;
-}
-
 /** Asks the nodes of the volumes, all at once. Never rejects. */
 export async function readUsages(client: ControlClient, volumes: readonly LocalPath[]): Promise<Usages> {
   const usages = new Map<string, VolumeUsage>();
   const ask = async (node: string): Promise<string[]> => {
     try {
-      for (const { path, time, usedBytes, inodesUsed, availableBytes } of await askNode(client, node)) {
+      const report = await readKubeletReport(client, node, route, statsShape);
+      for (const { path, time, usedBytes, inodesUsed, availableBytes } of report.volumes) {
         const measuredAt = usedBytes === undefined ? undefined : time;
         usages.set(`${node}:${path}`, { usedBytes, inodesUsed, availableBytes, measuredAt });
       }
       return [];
     } catch (error) {
-      const { details, message } = error as Error & { details?: string };
-      return [`the usage of the volumes on ${node} is unknown: ${details ?? message}`];
+      return [`the usage of the volumes on ${node} is unknown: ${errorMessage(error)}`];
     }
   };
   const problems = await Promise.all([...new Set(volumes.map(({ node }) => node))].map(ask));

@@ -2,8 +2,7 @@ import { closeSync, fchownSync, lstatSync, openSync, writeFileSync } from 'node:
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
-import { withServer } from '../client/call.ts';
-import { type ConnectionFlags, kubeconfigOf } from '../client/connection.ts';
+import { type ConnectionFlags, kubeconfigOf, withServer } from '../client/connection.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';

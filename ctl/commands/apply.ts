@@ -9,14 +9,10 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { decodeText } from '../../daemon/apimachinery/text-file.ts';
 import type { CustomResourceDefinition } from '../../daemon/apimachinery/types/apiextensions-v1.ts';
 import { type JsonReader, lookupKind } from '../../daemon/rpc/resource-lookup.ts';
-import {
-  type ApplyRequest,
-  type ApplyResponse,
-  ApplyResponse_Outcome,
-  type ControlClient,
-} from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
+import { type ApplyRequest, ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
+import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { type ConfirmFlags, checkLosses, confirmLosses, warnOfLosses } from '../losses/report.ts';
 import { manifestLosses } from '../losses/update.ts';
@@ -107,7 +103,7 @@ async function placesOf(
 /** Names the fields that `--force` overwrites, and their managers: they are the conflicts of a dry run without it. */
 async function forcedFields(client: ControlClient, request: ApplyRequest): Promise<string[]> {
   const losses: string[] = [];
-  const replies = client.apply({ ...request, dryRun: true, force: false }) as unknown as AsyncIterable<ApplyResponse>;
+  const replies = client.apply({ ...request, dryRun: true, force: false });
   for await (const { object, error } of replies)
     if (conflictPrefix.test(error)) losses.push(`${object}: --force overrides ${error.replace(conflictPrefix, '')}`);
   return losses;
@@ -138,7 +134,7 @@ export function addApply(program: Command): void {
         await confirmLosses(losses.flat(), { yes: flags.yes || flags.dryRun });
         if (request.force) warnOfLosses(await checkLosses(() => forcedFields(client, request)));
         // The server answers once for each object, in order.
-        for await (const reply of client.apply(request) as unknown as AsyncIterable<ApplyResponse>) {
+        for await (const reply of client.apply(request)) {
           const { object, error, warning } = reply;
           const outcome = outcomes[reply.outcome];
           const text = `${object} ${outcome}${flags.dryRun ? ' (dry run)' : ''}${places.shift() ?? ''}`;

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { AuthoritiesClient, type RotateAuthoritiesStep } from '../../proto/generated/balsa/control/v1/authorities.ts';
+import { AuthoritiesService } from '../../proto/generated/balsa/control/v1/authorities.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
@@ -19,15 +19,8 @@ export function addCa(program: Command): void {
     .option('--force', 'wait only 30 s for nodes and pods: unreachable nodes will need balsad rejoin', false)
     .addOption(outputOption())
     .action(async (flags: OutputFlags & { force: boolean }) => {
-      const client = connect(program.opts<ConnectionFlags>(), AuthoritiesClient);
+      using client = connect(program.opts<ConnectionFlags>(), AuthoritiesService);
       warnOfLosses([rotationLoss]);
-      try {
-        for await (const step of client.rotate({ force: flags.force })) {
-          const { text } = step as RotateAuthoritiesStep;
-          tell(flags, text, { text });
-        }
-      } finally {
-        client.close();
-      }
+      for await (const { text } of client.rotate({ force: flags.force })) tell(flags, text, { text });
     });
 }

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
-import type { DeleteResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { deletionLosses } from '../losses/deletion.ts';
 import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';
@@ -43,7 +42,7 @@ export function addDelete(program: Command): void {
             ...(flags.gracePeriod === undefined ? {} : { gracePeriodSeconds: BigInt(flags.gracePeriod) }),
           };
           await confirmLosses(await deletionLosses(client, request), flags);
-          const { objects } = await call<DeleteResponse>((done) => client.delete(request, done));
+          const { objects } = await client.delete(request);
           for (const object of objects) tell(flags, `${object} deleted${place}`, { object, outcome: 'deleted' });
           deleted += objects.length;
         });

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { ControlClient } from '../client/services.ts';
 import { describeObject, withoutSecrets } from '../objects/describe.ts';
 import { inOrder } from '../objects/event-rows.ts';
 import { get, list, type ObjectReference } from '../objects/objects.ts';

@@ -9,7 +9,7 @@ import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';
 import { updateLosses } from '../losses/update.ts';
 import { mergePatchBetween } from '../objects/merge-patch.ts';

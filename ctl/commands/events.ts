@@ -1,14 +1,10 @@
 import type { Command } from 'commander';
 import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
 import { ListOption } from '../../daemon/config/repeated-flags.ts';
-import {
-  type ControlClient,
-  GetRequest_Format,
-  type GetResponse,
-} from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
+import { GetRequest_Format } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { ControlClient } from '../client/services.ts';
 import { eventHeadings, eventRow, inOrder } from '../objects/event-rows.ts';
 import { list, noneFound, parseReference, watch, wholeRequest } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
@@ -27,7 +23,7 @@ interface EventsFlags {
 /** In small letters, whatever name of the resource is given: the object itself may be gone. */
 async function kindOf(client: ControlClient, resource: string): Promise<string | undefined> {
   const request = { resource, fieldSelector: 'metadata.name=-', format: GetRequest_Format.TABLE };
-  const { type } = await call<GetResponse>((done) => client.get(wholeRequest(request), done));
+  const { type } = await client.get(wholeRequest(request));
   return type.split('.')[0];
 }
 
@@ -47,7 +43,7 @@ export function addEvents(program: Command): void {
       const types = flags.types?.toLowerCase().split(',');
       const unknown = types?.find((type) => type !== 'normal' && type !== 'warning');
       if (unknown !== undefined) process.stderr.write(`Warning: --types ${unknown}: events are Normal or Warning\n`);
-      const client = connect(program.opts<ConnectionFlags>());
+      using client = connect(program.opts<ConnectionFlags>());
       const kind = about === undefined ? undefined : await kindOf(client, about.resource);
       const wanted = (event: Event): boolean =>
         (kind === undefined || event.involvedObject.kind?.toLowerCase() === kind) &&
@@ -74,6 +70,5 @@ export function addEvents(program: Command): void {
           process.stdout.write(flags.output === 'json' ? `${JSON.stringify(object)}\n` : `${row.join('   ')}\n`);
         }
       }
-      client.close();
     });
 }

@@ -1,7 +1,8 @@
-import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Command } from 'commander';
-import type { ControlClient, ExecRequest, ExecResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
+import type { ExecRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import { withServer } from '../client/connection.ts';
+import { requestsAfter } from '../client/requests.ts';
+import type { ControlClient } from '../client/services.ts';
 import { choosePod, defaultContainer } from '../objects/pod-choice.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
@@ -25,23 +26,23 @@ interface ExecFlags {
 /** Joins this terminal, or whatever stands in its place, to a container; resolves with the exit code there. */
 export async function runSession(client: ControlClient, session: Session): Promise<number> {
   const { stdin: input, stdout: output } = process;
-  const call: ClientDuplexStream<ExecRequest, ExecResponse> = client.exec();
   // A terminal is wanted for programs that draw; through a pipe they had better not.
   const tty = session.tty && input.isTTY === true;
   if (session.tty && !tty)
     process.stderr.write('Unable to use a TTY - input is not a terminal or the right kind of file\n');
+  const value = { ...session, command: [...session.command], tty };
+  const requests = requestsAfter<ExecRequest>({ request: { $case: 'start', value } });
   const resize = (): void => {
     const { columns: width, rows: height } = output;
-    if (width > 0 && height > 0) call.write({ request: { $case: 'size', value: { width, height } } });
+    if (width > 0 && height > 0) requests.write({ request: { $case: 'size', value: { width, height } } });
   };
   const send = (chunk: Buffer): void => {
-    if (call.write({ request: { $case: 'stdin', value: chunk } })) return;
+    if (requests.write({ request: { $case: 'stdin', value: chunk } })) return;
     input.pause();
-    call.once('drain', () => input.resume());
+    requests.once('drain', () => input.resume());
   };
-  const end = (): void => void call.write({ request: { $case: 'stdinEnd', value: true } });
+  const end = (): void => void requests.write({ request: { $case: 'stdinEnd', value: true } });
 
-  call.write({ request: { $case: 'start', value: { ...session, command: [...session.command], tty } } });
   if (tty) {
     input.setRawMode(true);
     resize();
@@ -49,7 +50,7 @@ export async function runSession(client: ControlClient, session: Session): Promi
   }
   if (session.stdin) input.on('data', send).on('end', end);
   try {
-    for await (const { response } of call as AsyncIterable<ExecResponse>) {
+    for await (const { response } of client.exec(requests)) {
       if (response?.$case === 'stdout') output.write(response.value);
       if (response?.$case === 'stderr') process.stderr.write(response.value);
       if (response?.$case !== 'exit') continue;
@@ -58,7 +59,6 @@ export async function runSession(client: ControlClient, session: Session): Promi
     }
     throw new Error('the server closed the connection before the command ended');
   } finally {
-    call.end();
     if (tty) input.setRawMode(false);
     output.off('resize', resize);
     input.off('data', send).off('end', end).pause();

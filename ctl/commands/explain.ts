@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { type JsonReader, lookupResource, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
 import { rawJson } from '../client/raw.ts';
 import { explain, explainFacts, type Schemas } from '../objects/explain.ts';

@@ -4,12 +4,12 @@ import type { Table, TableRow } from '../../daemon/apimachinery/table.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import {
-  type ControlClient,
   type GetRequest,
   GetRequest_Format,
   type GetResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { noneFound, watch } from '../objects/objects.ts';
 import { forEachTarget, parseTargets } from '../objects/targets.ts';
@@ -106,7 +106,7 @@ export function addGet(program: Command): void {
       if (flags.watch === true && requests.length > 1) throw new UsageError('--watch: name one resource or object');
 
       const ask = async (client: ControlClient, request: GetRequest): Promise<Answer> => {
-        const reply = await call<GetResponse>((done) => client.get(request, done));
+        const reply = await client.get(request);
         const body = JSON.parse(reply.body.toString('utf8'));
         return { reply, body: Array.isArray(body.items) ? withItemTypes(body) : body };
       };

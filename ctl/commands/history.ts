@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { rawText } from '../client/raw.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { parseMoment } from '../history/times.ts';

@@ -1,14 +1,13 @@
-import { Readable } from 'node:stream';
 import t from 'tap';
 import { mayStillBeImported } from './image-catalog.ts';
 
 function askNodes(...names: string[]): Promise<boolean> {
   const chunk = Buffer.from(JSON.stringify({ items: names.map((name) => ({ metadata: { name } })) }));
-  const control = { raw: () => Object.assign(Readable.from([{ chunk }]), { cancel() {} }) };
+  const control = { raw: () => [{ chunk }] };
   const client = {
-    list({ node }, _metadata, _options, done) {
-      const images = [{ name: 'docker.io/library/app:1', imported: node === 'imported' }];
-      done(node === 'down' ? new Error('no answer') : null, { images });
+    async list({ node }) {
+      if (node === 'down') throw new Error('no answer');
+      return { images: [{ name: 'docker.io/library/app:1', imported: node === 'imported' }] };
     },
   };
   return mayStillBeImported(control, client, 'app:1');

@@ -1,18 +1,18 @@
 // Records in the cluster which build each imported name means, so that other nodes can copy and verify it.
 // The builds are read from the archive here, because an agent's answer to an import could name any build.
+
 import { PassThrough } from 'node:stream';
-import { Metadata, status } from '@grpc/grpc-js';
 import { catalogKey, importCatalog, partialImportKey } from '../../daemon/apimachinery/balsa/image-sharing.ts';
 import type { ConfigMap, Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { type ArchiveBuild, buildsInArchive } from '../../daemon/kubelet/images/archive-index.ts';
 import { readArchiveFiles } from '../../daemon/kubelet/images/import-archive.ts';
 import { fullImageName } from '../../daemon/kubelet/images/reference.ts';
-import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { ImagesClient, ImagesResponse } from '../../proto/generated/balsa/control/v1/images.ts';
-import { call } from '../client/call.ts';
-import { hasCode, isNotFound } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { isNotFound } from '../client/errors.ts';
 import { rawJson } from '../client/raw.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { ControlClient, ImagesClient } from '../client/services.ts';
 import type { Upload } from '../cluster/image-upload.ts';
 import { ifReadable, type Loss, permanent } from '../losses/report.ts';
 import { get, patch, write } from '../objects/objects.ts';
@@ -65,7 +65,7 @@ export async function recordBuilds(
     await write(client, 'POST', `/api/v1/namespaces/${catalog.namespace}/configmaps`, first).catch(
       (failure: unknown) => {
         // Another import has created the catalog meanwhile.
-        if (!hasCode(failure, status.ABORTED)) throw failure;
+        if (!hasStatus(failure, grpcStatus.aborted)) throw failure;
         return merge(client, entries);
       },
     );
@@ -75,9 +75,8 @@ export async function recordBuilds(
 /** A node that does not answer may have the import. */
 export async function mayStillBeImported(control: ControlClient, client: ImagesClient, name: string): Promise<boolean> {
   const { items } = await rawJson<{ items: Node[] }>(control, '/api/v1/nodes');
-  const deadline = Date.now() + listTimeoutMs;
   const answers = items.map(({ metadata: { name: node = '' } }) =>
-    call<ImagesResponse>((done) => client.list({ node }, new Metadata(), { deadline }, done)).then(
+    client.list({ node }, { timeoutMs: listTimeoutMs }).then(
       ({ images }) => images.some((image) => image.imported && image.name === fullImageName(name)),
       () => true,
     ),
@@ -92,8 +91,8 @@ export async function lastCopyLosses(
   chosen: readonly string[],
 ): Promise<Loss[]> {
   const wanted = names.map(fullImageName);
-  const importsOn = async (node: string, deadline?: number) => {
-    const answer = await call<ImagesResponse>((done) => images.list({ node }, new Metadata(), { deadline }, done));
+  const importsOn = async (node: string, timeoutMs?: number) => {
+    const answer = await images.list({ node }, { timeoutMs });
     return answer.images.filter(({ name, imported }) => imported && wanted.includes(name));
   };
 
@@ -102,8 +101,7 @@ export async function lastCopyLosses(
   if (removed.length === 0) return [];
 
   const others = (await ifReadable(nodesOtherThan(control, chosen))) ?? [];
-  const deadline = Date.now() + listTimeoutMs;
-  const kept = (await Promise.all(others.map((node) => importsOn(node, deadline).catch(() => [])))).flat();
+  const kept = (await Promise.all(others.map((node) => importsOn(node, listTimeoutMs).catch(() => [])))).flat();
   const lost = removed.filter(({ name, id }) => !kept.some((copy) => copy.name === name && copy.id === id));
   return [...new Set(lost.map(({ name }) => name))].map((name) =>
     permanent(`${name} was imported, and no node keeps a copy: only its archive can bring it back`),

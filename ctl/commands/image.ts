@@ -5,10 +5,10 @@ import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import { freeChunk } from '../../daemon/lib/bulk-chunks.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { ImagesClient, type ImagesResponse, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
-import { call, withServer } from '../client/call.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { type ImagesResponse, ImagesService, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
+import { type ConnectionFlags, withServer, withService } from '../client/connection.ts';
 import { rawJson } from '../client/raw.ts';
+import type { ImagesClient } from '../client/services.ts';
 import { chooseUploadRoute, paced, type StartUpload } from '../cluster/image-upload.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
@@ -29,8 +29,7 @@ type Ask = (node: string) => Promise<ImagesResponse>;
 const chunkBytes = 1 << 20;
 
 function reportFailure(where: string, error: unknown): void {
-  const { details = errorMessage(error) } = error as { details?: string };
-  process.stderr.write(`balsactl: ${where}: ${details}\n`);
+  process.stderr.write(`balsactl: ${where}: ${errorMessage(error)}\n`);
   process.exitCode = exitCodeOf(error);
 }
 
@@ -71,14 +70,12 @@ async function withNodes(
   work: (client: ImagesClient, nodes: string[]) => Promise<void>,
 ): Promise<void> {
   const nodes = await chosenNodes(program, flags);
-  const client = connect(program.opts<ConnectionFlags>(), ImagesClient);
-  await work(client, nodes).finally(() => client.close());
+  await withService(program, ImagesService, (client) => work(client, nodes));
 }
 
 /** For `catch`. The nodes have done their part, so the command still succeeds. */
 const warnOfCatalog = (consequence: string) => (error: unknown) => {
-  const { details = errorMessage(error) } = error as { details?: string };
-  process.stderr.write(`Warning: ${consequence}: ${details}\n`);
+  process.stderr.write(`Warning: ${consequence}: ${errorMessage(error)}\n`);
 };
 
 /** Reads the archive once, and sends it to all nodes at the pace of the slowest. */
@@ -131,7 +128,7 @@ async function imagesBeforeImport(
   client: ImagesClient,
   nodes: readonly string[],
 ): Promise<Map<string, Promise<ImagesResponse>>> {
-  const lists = new Map(nodes.map((node) => [node, call<ImagesResponse>((done) => client.list({ node }, done))]));
+  const lists = new Map(nodes.map((node) => [node, client.list({ node })]));
   await Promise.allSettled(lists.values());
   return lists;
 }
@@ -193,7 +190,7 @@ export function addImage(program: Command): void {
 
   subcommand('list', 'list the images of the nodes').action((flags: ImageFlags) =>
     withNodes(program, flags, async (client, nodes) => {
-      const images = await fromEach(nodes, (node) => call((done) => client.list({ node }, done)));
+      const images = await fromEach(nodes, (node) => client.list({ node }));
       images.sort((a, b) => a.name.localeCompare(b.name) || a.node.localeCompare(b.node));
       const rows = images.map(({ name, node, id, size, imported }) => [
         name || '<none>',
@@ -220,7 +217,7 @@ export function addImage(program: Command): void {
         for (const name of names) {
           let answers = 0;
           const removed = await fromEach(nodes, async (node) => {
-            const answer = await call<ImagesResponse>((done) => client.remove({ node, name }, done));
+            const answer = await client.remove({ node, name });
             answers++;
             return answer;
           });

@@ -21,8 +21,9 @@ import { containerPolicyCommand, policyBlocksService } from '../../daemon/kubele
 import { notConfirmedExitCode } from '../../daemon/lib/confirm.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { judgeOptions } from '../../daemon/settings/option-problems.ts';
-import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { connect } from '../client/connection.ts';
+import type { NodesClient } from '../client/services.ts';
 import { waitUntilServerMayRestart } from '../cluster/node-obstacles.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { examineAppArmor } from '../doctor/apparmor-check.ts';
@@ -122,11 +123,12 @@ async function waitForQuorum(optionsFile: string): Promise<void> {
 
   let client: NodesClient;
   try {
-    client = connect({ kubeconfig }, NodesClient);
+    client = connect({ kubeconfig }, NodesService);
   } catch (error) {
     return warnOnStderr(`not checked whether the quorum needs ${nodeName}: ${errorMessage(error)}`);
   }
-  await waitUntilServerMayRestart(client, nodeName, quorumWaitSeconds, warnOnStderr).finally(() => client.close());
+  using nodes = client;
+  await waitUntilServerMayRestart(nodes, nodeName, quorumWaitSeconds, warnOnStderr);
 }
 
 /** These faults do not keep a node from becoming Ready. */

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { warnOfLosses } from '../losses/report.ts';
 import { get, parseReference, patch } from '../objects/objects.ts';

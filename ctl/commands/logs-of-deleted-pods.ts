@@ -1,7 +1,8 @@
-import { status } from '@grpc/grpc-js';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import type { ControlClient, KeptLog, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
-import { hasCode, isNotFound } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import type { KeptLog, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import { isNotFound } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import { describeKeptLog, isLogOf, linesOfKeptLog, readKeptLogs } from '../objects/kept-logs.ts';
 import { get, parseReference } from '../objects/objects.ts';
 import { podNameIn } from '../objects/pod-choice.ts';
@@ -30,7 +31,7 @@ export async function printKeptLogs(
   const workload = await workloadOf(client, reference, namespace);
   const { logs, warnings } = await readKeptLogs(client, namespace, podNameIn(reference)).catch((error: unknown) => {
     // The caller reports that there is no pod.
-    if ([status.PERMISSION_DENIED, status.NOT_FOUND].some((code) => hasCode(error, code)))
+    if ([grpcStatus.permissionDenied, grpcStatus.notFound].some((code) => hasStatus(error, code)))
       return { logs: [], warnings: [] };
     throw error;
   });

@@ -1,12 +1,13 @@
 // Finds the pods whose logs `balsactl logs <kind>/<name>` prints.
-import { status } from '@grpc/grpc-js';
+
 import { isConditionTrue } from '../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient, KeptLog } from '../../proto/generated/balsa/control/v1/control.ts';
-import { hasCode } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import type { KeptLog } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { oldestFirst } from '../objects/log-choice.ts';
 import { get, list, parseReference } from '../objects/objects.ts';
 import { NoSelectorError, podSelectorOf } from '../objects/pod-choice.ts';
@@ -40,7 +41,7 @@ async function podsOfCronJob(client: ControlClient, cronJob: KubernetesObject): 
   const { name, namespace = '' } = cronJob.metadata ?? {};
   const jobs = await jobsOf(client, cronJob).catch((error: unknown) => {
     // The logs that the nodes have kept need no right to list Jobs.
-    if (!hasCode(error, status.PERMISSION_DENIED)) throw error;
+    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
     throw new NoSelectorError(`you may not list the Jobs of cronjob/${name}: name a Job or a pod`);
   });
   const newest = jobs.at(-1);

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient, KeptLog, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
+import type { KeptLog, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { describeRun, failureOf } from '../objects/log-choice.ts';

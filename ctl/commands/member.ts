@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { MemberResponse, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { roleOf } from '../cluster/member-status.ts';
 import { formatColumns } from '../output/columns.ts';
@@ -12,11 +12,8 @@ type Change = 'removeMember' | 'promoteMember' | 'demoteMember' | 'transferLeade
 export function addMember(program: Command): void {
   const connected = () => connect(program.opts<ConnectionFlags>());
   const change = async (call: Change, member: string): Promise<Member | undefined> => {
-    const client = connected();
-    const reply = await new Promise<MemberResponse>((resolve, reject) =>
-      client[call]({ member }, (error, value) => (error === null ? resolve(value) : reject(error))),
-    );
-    client.close();
+    using client = connected();
+    const reply = await client[call]({ member });
     return reply.member;
   };
   const changeAndTell = async (call: Change, name: string, done: string, flags: OutputFlags): Promise<void> => {
@@ -32,11 +29,8 @@ export function addMember(program: Command): void {
     .description('list the members of the store')
     .addOption(outputOption())
     .action(async (flags: OutputFlags) => {
-      const client = connected();
-      const reply = await new Promise<StatusResponse>((resolve, reject) =>
-        client.status({}, (error, value) => (error === null ? resolve(value) : reject(error))),
-      );
-      client.close();
+      using client = connected();
+      const reply = await client.status({});
       if (reply.store?.isExternal === true)
         throw new Error(
           'this cluster is stored in an external etcd: etcdctl member list shows its members, and balsactl status the servers',

@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
 import { type JsonReader, lookupResource } from '../../daemon/rpc/resource-lookup.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, kubeconfigOf } from '../client/connection.ts';
 import { rawText } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { inNamespace } from '../objects/objects.ts';
 
 export interface NamespaceFlags {

@@ -7,9 +7,9 @@ import {
   removeWithConsent,
   unacceptedLosses,
 } from '../../daemon/membership/drain/confirm-departure.ts';
-import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { withServer } from '../client/call.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { type ConnectionFlags, connect, withServer } from '../client/connection.ts';
+import type { NodesClient } from '../client/services.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { podsToEvict } from '../losses/pods.ts';
@@ -34,7 +34,7 @@ const timeoutOption = (): Option =>
     .argParser((text) => (/^0s?$/.test(text) ? 0 : Math.min(flagSeconds('--timeout', text), maxSeconds)))
     .default(defaultDrainSeconds, '2m');
 
-/** compat(0.3.0): The spelling of `--timeout` up to 0.3.0. */
+/** Another spelling of `--timeout`. */
 const secondsOption = (flag: string): Option =>
   new Option(`${flag} <seconds>`).argParser(seconds(flag)).conflicts('timeout').hideHelp();
 
@@ -77,21 +77,17 @@ async function drain(program: Command, node: string, flags: DrainFlags): Promise
   if (!flags.moveVolumes && flags.to !== undefined) throw new UsageError('--to needs --move-volumes');
   if (flags.dryRun) return (await import('../nodes/loss-report.ts')).printLossReport(program, node, flags);
   await confirmDrain(program, node, flags);
-  const client = connect(program.opts<ConnectionFlags>(), NodesClient);
-  try {
-    const moved = flags.moveVolumes && {
-      moved: await moveVolumes(program, client, node, flags),
-    };
-    const request = { node, seconds: flags.seconds ?? flags.timeout, force: flags.force === true };
-    const staying = await drainNode(client, request, (text) => warnOfLosses([text]));
-    const advice = moved
-      ? 'because they have no claim or are not local-path volumes'
-      : 'and their pods wait for it, unless you add --move-volumes';
-    if (staying !== '') process.stderr.write(`Warning: these volumes stay on ${node}, ${advice}: ${staying}\n`);
-    tell(flags, `node/${node} drained`, { node, left: [], ...moved });
-  } finally {
-    client.close();
-  }
+  using client = connect(program.opts<ConnectionFlags>(), NodesService);
+  const moved = flags.moveVolumes && {
+    moved: await moveVolumes(program, client, node, flags),
+  };
+  const request = { node, seconds: flags.seconds ?? flags.timeout, force: flags.force === true };
+  const staying = await drainNode(client, request, (text) => warnOfLosses([text]));
+  const advice = moved
+    ? 'because they have no claim or are not local-path volumes'
+    : 'and their pods wait for it, unless you add --move-volumes';
+  if (staying !== '') process.stderr.write(`Warning: these volumes stay on ${node}, ${advice}: ${staying}\n`);
+  tell(flags, `node/${node} drained`, { node, left: [], ...moved });
 }
 
 /** `balsactl node cordon|uncordon|drain|remove`. */
@@ -140,22 +136,18 @@ export function addNode(program: Command): void {
     .option('-y, --yes', 'do not ask before pods, files or images are lost')
     .addOption(outputOption())
     .action(async (node: string, flags: RemoveFlags) => {
-      const client = connect(program.opts<ConnectionFlags>(), NodesClient);
-      try {
-        const request = {
-          node,
-          drainSeconds: flags.drainSeconds ?? flags.timeout,
-          refuseWithVolumes: !flags.leaveVolumes,
-          force: flags.force === true,
-          stopsAtLosses: true,
-        };
-        await removeWithConsent(
-          (accepted) => client.remove({ ...request, accepted }),
-          flags,
-          ({ text }) => tell(flags, `${node}: ${text}`, { node, text }),
-        );
-      } finally {
-        client.close();
-      }
+      using client = connect(program.opts<ConnectionFlags>(), NodesService);
+      const request = {
+        node,
+        drainSeconds: flags.drainSeconds ?? flags.timeout,
+        refuseWithVolumes: !flags.leaveVolumes,
+        force: flags.force === true,
+        stopsAtLosses: true,
+      };
+      await removeWithConsent(
+        (accepted) => client.remove({ ...request, accepted }),
+        flags,
+        ({ text }) => tell(flags, `${node}: ${text}`, { node, text }),
+      );
     });
 }

@@ -1,11 +1,10 @@
 import type { Command } from 'commander';
 import { ofEveryServer } from '../../daemon/health/cluster-components.ts';
 import { differingPlugins } from '../../daemon/health/rules/servers.ts';
-import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../client/call.ts';
+import { SettingsService } from '../../proto/generated/balsa/control/v1/settings.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { withServer, withService } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
-import { withSettings } from '../client/settings-client.ts';
 import { askMembers } from '../cluster/member-status.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
@@ -16,7 +15,7 @@ import { printDifferingPlugins } from './status.ts';
 const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', 'memory', 'restarts', 'last error'];
 
 async function list(program: Command, flags: OutputFlags): Promise<void> {
-  const reply = await withServer(program, (client) => call<StatusResponse>((done) => client.status({}, done)));
+  const reply = await withServer(program, (client) => client.status({}));
   if (reply.plugins === undefined)
     throw new Error('listing plugins takes the group system:masters, and a server of a release that has them');
   const answers = await askMembers(program.opts<ConnectionFlags>(), reply);
@@ -74,7 +73,7 @@ export function addPlugin(program: Command): void {
     .addOption(outputOption())
     .action(async (name: string, flags: OutputFlags & ConfirmFlags) => {
       await confirmLosses([permanent(`this deletes the cluster's only copy of the plugin ${name}`)], flags);
-      await withSettings(program, (client) => call((done) => client.removePlugin({ name }, done)));
+      await withService(program, SettingsService, (client) => client.removePlugin({ name }));
       tell(flags, `plugin ${name} removed`, { name });
     });
 }

@@ -1,16 +1,13 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { Service } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../../daemon/apimachinery/types/discovery-v1.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { hostPort } from '../../daemon/lib/host-port.ts';
-import type {
-  ControlClient,
-  PortForwardRequest,
-  PortForwardResponse,
-} from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
+import type { PortForwardRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import { withServer } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { get, list, parseReference } from '../objects/objects.ts';
 import { choosePod } from '../objects/pod-choice.ts';
@@ -33,27 +30,28 @@ function parsePorts(text: string): { readonly local: number; readonly remote: nu
 }
 
 /** One connection from here to a pod; ends when either side does. */
-function join(client: ControlClient, socket: Socket, value: Target): void {
-  const call: ClientDuplexStream<PortForwardRequest, PortForwardResponse> = client.portForward();
-  call.write({ request: { $case: 'start', value } });
-  socket.on('data', (data: Buffer) => {
-    if (call.write({ request: { $case: 'data', value: data } })) return;
-    socket.pause();
-    call.once('drain', () => socket.resume());
-  });
-  socket.on('end', () => call.end());
-  socket.on('close', () => call.cancel());
-  socket.on('error', () => call.cancel());
-  call.on('data', ({ data }: PortForwardResponse) => {
-    if (socket.write(data)) return;
-    call.pause();
-    socket.once('drain', () => call.resume());
-  });
-  call.on('end', () => socket.end());
-  call.on('error', (error: Error & { details?: string }) => {
-    if (!socket.destroyed) process.stderr.write(`balsactl: port ${value.port}: ${error.details ?? error.message}\n`);
+async function join(client: ControlClient, socket: Socket, value: Target): Promise<void> {
+  const closed = new AbortController();
+  socket.on('error', () => {}).on('close', () => closed.abort());
+  async function* requests(): AsyncGenerator<PortForwardRequest> {
+    try {
+      yield { request: { $case: 'start', value } };
+      for await (const data of socket.iterator({ destroyOnReturn: false }))
+        yield { request: { $case: 'data', value: data } };
+    } finally {
+      // A socket that is not read never sees its peer's end.
+      socket.resume();
+    }
+  }
+
+  try {
+    for await (const { data } of client.portForward(requests(), closed))
+      if (!socket.write(data)) await once(socket, 'drain', { signal: closed.signal });
+    socket.end();
+  } catch (error) {
+    if (!socket.destroyed) process.stderr.write(`balsactl: port ${value.port}: ${errorMessage(error)}\n`);
     socket.destroy();
-  });
+  }
 }
 
 /** Returns the pod to forward to. A Service's port is replaced by the port of one of its ready pods. */

@@ -112,7 +112,7 @@ export function addRollout(program: Command): void {
       .addOption(verb === 'status' ? outputOption() : jsonOption())
       .action(async (resource: string, name: string | undefined, flags: RolloutFlags) => {
         const reference = parseReference(resource, name, flags.namespace);
-        const client = connect(program.opts<ConnectionFlags>());
+        using client = connect(program.opts<ConnectionFlags>());
         try {
           await run(client, reference, flags);
         } catch (error) {
@@ -120,8 +120,6 @@ export function addRollout(program: Command): void {
           throw hasRevisions && ['history', 'undo'].includes(verb)
             ? new Error(withKubectlHint(program, error.message))
             : error;
-        } finally {
-          client.close();
         }
       });
   add('status', 'wait until the rollout is done; exit code 1 when it is stuck', showStatus)

@@ -1,15 +1,10 @@
-import { status } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
-import {
-  type ApplyResponse,
-  ApplyResponse_Outcome,
-  type ControlClient,
-  type DeleteResponse,
-} from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../client/call.ts';
-import { hasCode } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
+import { withServer } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { get, watch } from '../objects/objects.ts';
 import { chunksOf } from '../objects/pod-logs.ts';
@@ -58,10 +53,10 @@ async function create(client: ControlClient, pod: Pod, namespace: string): Promi
   await get(client, { resource: 'pods', namespace, name: pod.metadata.name ?? '' }).then(
     () => Promise.reject(exists),
     (error: unknown) =>
-      hasCode(error, status.NOT_FOUND, status.PERMISSION_DENIED) ? undefined : Promise.reject(error),
+      hasStatus(error, grpcStatus.notFound, grpcStatus.permissionDenied) ? undefined : Promise.reject(error),
   );
   const request = { documents: JSON.stringify(pod), namespace, dryRun: false, force: false };
-  for await (const reply of client.apply(request) as unknown as AsyncIterable<ApplyResponse>) {
+  for await (const reply of client.apply(request)) {
     if (reply.outcome === ApplyResponse_Outcome.REFUSED) throw new Error(reply.error);
     if (reply.outcome !== ApplyResponse_Outcome.CREATED) throw exists;
   }
@@ -144,7 +139,7 @@ export function addRun(program: Command): void {
         } finally {
           if (flags.rm === true) {
             const request = { resource: 'pods', namespace, name, labelSelector: '' };
-            await call<DeleteResponse>((done) => client.delete(request, done));
+            await client.delete(request);
             process.stderr.write(`pod "${name}" deleted\n`);
           }
         }

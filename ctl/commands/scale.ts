@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';
 import { scaleLosses } from '../losses/update.ts';

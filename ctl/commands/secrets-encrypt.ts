@@ -1,12 +1,9 @@
-import { status } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import {
-  type RotateSecretsKeyStep,
-  SecretsEncryptionClient,
+  SecretsEncryptionService,
   type SecretsStatusResponse,
 } from '../../proto/generated/balsa/control/v1/secrets.ts';
-import { call } from '../client/call.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { withService } from '../client/connection.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
@@ -40,19 +37,6 @@ function describe(reply: SecretsStatusResponse): string {
   ].join('\n');
 }
 
-async function withClient(program: Command, work: (client: SecretsEncryptionClient) => Promise<void>): Promise<void> {
-  const client = connect(program.opts<ConnectionFlags>(), SecretsEncryptionClient);
-  try {
-    await work(client);
-  } catch (error) {
-    // compat(0.1.0)
-    if ((error as { code?: unknown }).code !== status.UNIMPLEMENTED) throw error;
-    throw new Error('the server asked is too old to encrypt Secrets: upgrade every server');
-  } finally {
-    client.close();
-  }
-}
-
 /** `balsactl secrets-encrypt status | rotate`. */
 export function addSecretsEncrypt(program: Command): void {
   const group = program.command('secrets-encrypt').description('manage the encryption of Secrets at rest');
@@ -61,8 +45,8 @@ export function addSecretsEncrypt(program: Command): void {
     .description('show which key the servers and the Secrets use; exit code 1 when they differ')
     .addOption(outputOption())
     .action((flags: OutputFlags) =>
-      withClient(program, async (client) => {
-        const reply = await call<SecretsStatusResponse>((done) => client.status({}, done));
+      withService(program, SecretsEncryptionService, async (client) => {
+        const reply = await client.status({});
         const state = stateOf(reply);
         process.stdout.write(flags.output ? serialize(flags, { state, ...reply }) : describe(reply));
         if (state === 'incomplete' || state === 'unknown') process.exitCode = exitCodes.refused;
@@ -73,11 +57,8 @@ export function addSecretsEncrypt(program: Command): void {
     .description('encrypt all Secrets with a new key while the cluster runs; run it again if it was interrupted')
     .addOption(outputOption())
     .action((flags: OutputFlags) =>
-      withClient(program, async (client) => {
-        for await (const step of client.rotate({})) {
-          const { text } = step as RotateSecretsKeyStep;
-          tell(flags, text, { text });
-        }
+      withService(program, SecretsEncryptionService, async (client) => {
+        for await (const { text } of client.rotate({})) tell(flags, text, { text });
       }),
     );
 }

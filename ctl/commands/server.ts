@@ -1,11 +1,5 @@
 import type { Command } from 'commander';
-import type {
-  CompactResponse,
-  DaemonLogsResponse,
-  ListCertificatesResponse,
-  RawResponse,
-} from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
 import { linesOf } from '../objects/pod-logs.ts';
@@ -52,7 +46,7 @@ export function addServer(program: Command): void {
     .addOption(outputOption())
     .action((flags: { output?: string }) => {
       return withServer(program, async (client) => {
-        const reply = await call<ListCertificatesResponse>((done) => client.listCertificates({}, done));
+        const reply = await client.listCertificates({});
         if (flags.output) return void process.stdout.write(serialize(flags, reply.certificates));
         const left = (seconds: bigint): string => {
           const rest = Number(seconds) - serverTime() / 1000;
@@ -83,7 +77,7 @@ export function addServer(program: Command): void {
       );
       return withServer(program, async (client) => {
         const request = { revision: BigInt(flags.revision) };
-        const { revision } = await call<CompactResponse>((done) => client.compact(request, done));
+        const { revision } = await client.compact(request);
         tell(flags, `compacted revision ${revision}`, { revision });
       });
     });
@@ -104,12 +98,11 @@ export function addServer(program: Command): void {
         const request = { follow: flags.follow ?? false, tailLines: Number(flags.tail) };
         const withColour = coloured(process.stdout);
         async function* bytes(): AsyncGenerator<Buffer> {
-          if (flags.node === undefined)
-            for await (const { lines } of client.daemonLogs(request) as AsyncIterable<DaemonLogsResponse>) yield lines;
+          if (flags.node === undefined) for await (const { lines } of client.daemonLogs(request)) yield lines;
           else {
             const query = `follow=${request.follow}&tailLines=${request.tailLines}`;
             const path = `/api/v1/nodes/${encodeURIComponent(flags.node)}/proxy/daemon-logs?${query}`;
-            for await (const { chunk } of client.raw({ path }) as AsyncIterable<RawResponse>) yield chunk;
+            for await (const { chunk } of client.raw({ path })) yield chunk;
           }
         }
         for await (const line of linesOf(bytes()))

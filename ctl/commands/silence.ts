@@ -1,14 +1,11 @@
-import { status } from '@grpc/grpc-js';
 import { type Command, Option } from 'commander';
 import { formatTime } from '../../daemon/apimachinery/time.ts';
 import type { ProblemLevel } from '../../daemon/health/finding.ts';
 import { typoOf } from '../../daemon/lib/near-name.ts';
-import type { SettingsClient, SilenceResponse } from '../../proto/generated/balsa/control/v1/settings.ts';
-import { call, withServer } from '../client/call.ts';
+import { SettingsService } from '../../proto/generated/balsa/control/v1/settings.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { hasCode } from '../client/errors.ts';
+import { withServer, withService } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
-import { withSettings } from '../client/settings-client.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
@@ -38,20 +35,11 @@ async function presentLevelOf(program: Command, id: string): Promise<ProblemLeve
   throw new Error(`no problem has the ID ${id}: ${advice} To silence a problem before it begins, add --level down`);
 }
 
-/** compat(0.5.0) */
-const withSilences = <T>(program: Command, work: (client: SettingsClient) => Promise<T>): Promise<T> =>
-  withSettings(program, (client) =>
-    work(client).catch((error: unknown) => {
-      if (!hasCode(error, status.UNIMPLEMENTED)) throw error;
-      throw new Error('the server asked is too old to silence problems: upgrade every server');
-    }),
-  );
-
 async function silence(program: Command, id: string, duration: string, flags: SilenceFlags): Promise<void> {
   const seconds = BigInt(flagSeconds('--for', duration));
   const level = flags.level ?? (await presentLevelOf(program, id));
-  const { untilUnixSeconds } = await withSilences(program, (client) =>
-    call<SilenceResponse>((done) => client.silence({ id, seconds, coversDown: level === 'down' }, done)),
+  const { untilUnixSeconds } = await withService(program, SettingsService, (client) =>
+    client.silence({ id, seconds, coversDown: level === 'down' }),
   );
   const until = formatTime(new Date(Number(untilUnixSeconds) * 1000));
   tell(flags, `${id} is silenced until ${until}${level === 'down' ? '' : ', while it is a warning'}`, {
@@ -62,7 +50,7 @@ async function silence(program: Command, id: string, duration: string, flags: Si
 }
 
 async function endSilence(program: Command, id: string, flags: SilenceFlags): Promise<void> {
-  await withSilences(program, (client) => call((done) => client.endSilence({ id }, done)));
+  await withService(program, SettingsService, (client) => client.endSilence({ id }));
   tell(flags, `${id} is no longer silenced`, { id });
 }
 

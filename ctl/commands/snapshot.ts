@@ -12,15 +12,10 @@ import { defaultKeep } from '../../daemon/snapshots/schedule-config.ts';
 import { writeSnapshot } from '../../daemon/snapshots/snapshot-directory.ts';
 import { snapshotMessage } from '../../daemon/snapshots/snapshot-message.ts';
 import { type SnapshotStatus, snapshotStatus } from '../../daemon/store/snapshot/snapshot-file.ts';
-import type {
-  ControlClient,
-  ListSnapshotsResponse,
-  SaveSnapshotResponse,
-  Snapshot,
-  SnapshotSchedule,
-} from '../../proto/generated/balsa/control/v1/control.ts';
-import { call, withServer } from '../client/call.ts';
+import type { ListSnapshotsResponse, SnapshotSchedule } from '../../proto/generated/balsa/control/v1/control.ts';
+import { withServer } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { ControlClient } from '../client/services.ts';
 import { type OpenFlags, passwordFileOption, withOpenSnapshot } from '../cluster/open-snapshot.ts';
 import { addBucketOptions, type BucketFlags, namedBucket } from '../cluster/snapshot-bucket.ts';
 import { flagSeconds } from '../command-line/durations.ts';
@@ -43,7 +38,7 @@ async function* received(client: ControlClient, withoutKeys: boolean): AsyncGene
   let expected = 0;
   const progress = showProgress('saving', () => expected);
   try {
-    const replies = client.saveSnapshot({ withoutKeys }) as unknown as AsyncIterable<SaveSnapshotResponse>;
+    const replies = client.saveSnapshot({ withoutKeys });
     for await (const { chunk, size } of replies) {
       expected = Number(size);
       progress.add(chunk.length);
@@ -85,7 +80,7 @@ async function decrypt(name: string, output: string, flags: OpenFlags & OutputFl
 
 async function upload(client: ControlClient, name: string, flags: SaveFlags): Promise<void> {
   const request = { name, withoutKeys: flags.withoutKeys ?? false };
-  const saved = await call<Snapshot>((done) => client.uploadSnapshot(request, done));
+  const saved = await client.uploadSnapshot(request);
   tell(flags, `${saved.path}: uploaded and verified, ${formatBytes(Number(saved.size))}`, saved);
 }
 
@@ -219,7 +214,7 @@ const scheduleText = (schedule: SnapshotSchedule | undefined): string =>
     : `${schedule.cron ? `at "${schedule.cron}"` : `every ${formatAge(Number(schedule.everySeconds))}`}, ${schedule.keep === 0 ? 'all' : `the last ${schedule.keep}`} are kept on each server`;
 
 async function replacedSchedule(client: ControlClient, wanted: SnapshotSchedule): Promise<Loss[]> {
-  const present = await call<ListSnapshotsResponse>((done) => client.listSnapshots({}, done));
+  const present = await client.listSnapshots({});
   const before = scheduleText(present.schedule);
   const isReplaced = Boolean(present.schedule?.everySeconds) && before !== scheduleText(wanted);
   return [...(isReplaced ? [`this replaces the schedule: ${before}`] : []), ...scheduleLosses(present, wanted)];
@@ -231,7 +226,7 @@ async function setSchedule(
   flags: OutputFlags & ConfirmFlags,
 ): Promise<void> {
   await confirmLosses(await checkLosses(() => replacedSchedule(client, wanted)), flags);
-  const set = await call<SnapshotSchedule>((done) => client.scheduleSnapshots(wanted, done));
+  const set = await client.scheduleSnapshots(wanted);
   tell(flags, `snapshots: ${scheduleText(set)}`, set);
 }
 
@@ -241,7 +236,7 @@ async function list(program: Command, flags: BucketFlags): Promise<ListSnapshots
   if (bucket !== undefined)
     return { schedule: undefined, failure: '', snapshots: (await snapshotsInBucket(bucket)).map(snapshotMessage) };
   return withServer(program, (client) =>
-    call((done) => (flags.s3 === true ? client.listUploadedSnapshots({}, done) : client.listSnapshots({}, done))),
+    flags.s3 === true ? client.listUploadedSnapshots({}) : client.listSnapshots({}),
   );
 }
 

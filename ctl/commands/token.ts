@@ -1,10 +1,6 @@
 import type { Command } from 'commander';
 import { defaultJoinPort } from '../../daemon/membership/join/join-address.ts';
-import type {
-  CreateTokenResponse,
-  DeleteTokenResponse,
-  ListTokensResponse,
-} from '../../proto/generated/balsa/control/v1/control.ts';
+import type { CreateTokenResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { flagSeconds } from '../command-line/durations.ts';
@@ -38,13 +34,8 @@ export function addToken(program: Command): void {
     .action(async (flags: OutputFlags & { role: string; ttl: string; description: string }) => {
       const { role, description } = flags;
       const ttlSeconds = BigInt(flagSeconds('--ttl', flags.ttl));
-      const client = connected();
-      const reply = await new Promise<CreateTokenResponse>((resolve, reject) =>
-        client.createToken({ role, ttlSeconds, description }, (error, value) =>
-          error === null ? resolve(value) : reject(error),
-        ),
-      );
-      client.close();
+      using client = connected();
+      const reply = await client.createToken({ role, ttlSeconds, description });
       tell(flags, reply.token, { ...reply, role });
       if (flags.output) return;
       for (const hint of joinHints(reply, role)) process.stderr.write(`hint: ${hint}\n`);
@@ -54,11 +45,8 @@ export function addToken(program: Command): void {
     .description('list tokens, without their secrets')
     .addOption(outputOption())
     .action(async (flags: OutputFlags) => {
-      const client = connected();
-      const reply = await new Promise<ListTokensResponse>((resolve, reject) =>
-        client.listTokens({}, (error, value) => (error === null ? resolve(value) : reject(error))),
-      );
-      client.close();
+      using client = connected();
+      const reply = await client.listTokens({});
       if (flags.output) return void process.stdout.write(serialize(flags, reply.tokens));
       const left = (unixSeconds: bigint): string => {
         if (unixSeconds === 0n) return '<never>';
@@ -79,11 +67,8 @@ export function addToken(program: Command): void {
     .addOption(outputOption())
     .action(async (text: string, flags: OutputFlags) => {
       const id = text.split('.')[0] ?? '';
-      const client = connected();
-      await new Promise<DeleteTokenResponse>((resolve, reject) =>
-        client.deleteToken({ id }, (error, value) => (error === null ? resolve(value) : reject(error))),
-      );
-      client.close();
+      using client = connected();
+      await client.deleteToken({ id });
       tell(flags, `token ${id} deleted`, { id });
     });
 }

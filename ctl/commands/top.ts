@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
 import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { rawJson } from '../client/raw.ts';
 import { list, noneFound } from '../objects/objects.ts';
 import {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { rawText } from '../client/raw.ts';
 import { parseReference } from '../objects/objects.ts';
 import { type OutputFlags, outputOption, serialize } from '../output/output.ts';

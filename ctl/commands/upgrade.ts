@@ -1,15 +1,12 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Metadata } from '@grpc/grpc-js';
 import type { Command, Option } from 'commander';
 import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { stepTimeoutMs } from '../../daemon/upgrade/node-upgrader.ts';
-import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { UpgradesClient } from '../../proto/generated/balsa/control/v1/upgrades.ts';
-import { call, withServer } from '../client/call.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { UpgradesService } from '../../proto/generated/balsa/control/v1/upgrades.ts';
+import { type ConnectionFlags, connect, withServer, withService } from '../client/connection.ts';
 import { obstaclesToRestart } from '../cluster/node-obstacles.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
@@ -35,14 +32,14 @@ async function upgrade(program: Command, files: readonly string[], flags: Upgrad
   const timeoutSeconds = flagSeconds('--timeout', flags.timeout);
   if (timeoutSeconds < 30 || timeoutSeconds > 86_400) throw new UsageError('--timeout: between 30s and 24h');
   const archives = await readArchives(files, flags);
-  const cluster = await withServer(program, (client) => call<StatusResponse>((done) => client.status({}, done)));
+  const cluster = await withServer(program, (client) => client.status({}));
   if (cluster.apiError !== '' || cluster.members.length === 0)
     throw new Error(
       `the cluster is not healthy: ${cluster.apiError || 'its store does not answer'}; see balsactl status`,
     );
   const report = (node: string, event: string, message: string): void =>
     tell(flags, node === '' ? message : `${node}: ${message}`, { node, event, message });
-  const client = connect(program.opts<ConnectionFlags>(), UpgradesClient);
+  using client = connect(program.opts<ConnectionFlags>(), UpgradesService);
   await upgradeCluster({
     archives,
     nodes: nodesInOrder(cluster, flags.skip ?? []),
@@ -52,12 +49,9 @@ async function upgrade(program: Command, files: readonly string[], flags: Upgrad
     sleep,
     elapsedMs: () => performance.now(),
     // Later than the server's own deadline, whose error says more.
-    send: (step) =>
-      call((done) => client.step(step, new Metadata(), { deadline: Date.now() + stepTimeoutMs(step) + 2000 }, done)),
-    obstaclesToRestart(server) {
-      const nodes = connect(program.opts<ConnectionFlags>(), NodesClient);
-      return obstaclesToRestart(nodes, server, (text) => warnOfLosses([text])).finally(() => nodes.close());
-    },
+    send: (step) => client.step(step, { timeoutMs: stepTimeoutMs(step) + 2000 }),
+    obstaclesToRestart: (server) =>
+      withService(program, NodesService, (nodes) => obstaclesToRestart(nodes, server, (text) => warnOfLosses([text]))),
     async takeSnapshot() {
       if (!flags.snapshot) return;
       if (cluster.store?.isExternal)
@@ -73,7 +67,7 @@ async function upgrade(program: Command, files: readonly string[], flags: Upgrad
       });
       report('', 'snapshot', `saved ${file}: it holds the cluster's keys`);
     },
-  }).finally(() => client.close());
+  });
 }
 
 /** `balsactl upgrade <archive>...` */

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { preferences } from '../../daemon/volumes/backups/restic/backup-groups.ts';
 import { isTrashId } from '../../daemon/volumes/trash/rules/trash.ts';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { claimUserLosses } from '../losses/pods.ts';
 import { warnOfLosses } from '../losses/report.ts';

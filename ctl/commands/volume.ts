@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { withServer } from '../client/call.ts';
+import { withServer } from '../client/connection.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { claimUserLosses } from '../losses/pods.ts';
 import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { withServer } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { withServer } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { get, type ObjectReference, parseReference } from '../objects/objects.ts';

@@ -17,12 +17,8 @@ export async function listNames(resource: string, typed: TypedValues): Promise<s
   const namespace = typed['namespace'] ?? kubeconfigOf(flags).context.namespace ?? '';
   // An exec plugin must not ask for a login in the middle of the command line.
   credentialsOf(kubeconfigOf(flags), { unattendedTimeoutMs: timeoutMs });
-  const client = connect(flags);
-  try {
-    const request = { resource, namespace, format: GetRequest_Format.TABLE };
-    const { rows } = await get<Table>(client, request, JSON.parse, AbortSignal.timeout(timeoutMs));
-    return (rows ?? []).flatMap(({ object }) => object?.metadata?.name ?? []);
-  } finally {
-    client.close();
-  }
+  using client = connect(flags);
+  const request = { resource, namespace, format: GetRequest_Format.TABLE };
+  const { rows } = await get<Table>(client, request, JSON.parse, AbortSignal.timeout(timeoutMs));
+  return (rows ?? []).flatMap(({ object }) => object?.metadata?.name ?? []);
 }

@@ -1,20 +1,19 @@
 // Lists, creates and restores the backups of a PersistentVolumeClaim. The server checks the user's rights.
-import { status } from '@grpc/grpc-js';
+
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type {
-  CreateBackupResponse,
   ListBackupsResponse,
   RestoreBackupResponse,
   VolumeBackup,
 } from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
 import { rawJson } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { BackupClients } from '../volumes/backup.ts';
 import { describeStep } from '../volumes/follow.ts';
 import { callRestore } from '../volumes/restore-requests.ts';
-import { codeOf, isNotFound } from './failure.ts';
+import { isNotFound } from './failure.ts';
 import type { Located } from './parameters.ts';
 import type { BackupList, BackupView, OperationView, RestoreReview, StartedOperations } from './protocol.ts';
 
@@ -28,7 +27,7 @@ export interface InPlaceRestore {
   readonly uid: string;
 }
 
-const isBadRequest = (error: unknown): boolean => codeOf(error) === status.INVALID_ARGUMENT;
+const isBadRequest = (error: unknown): boolean => hasStatus(error, grpcStatus.invalidArgument);
 
 export function backupView(backup: VolumeBackup): BackupView {
   const { id, claim, time, usedBytes, consistency, operation, groupSize } = backup;
@@ -45,12 +44,12 @@ export function operationView(operation: VolumeOperation): OperationView {
 /** Reads an operation on the claim's volume, such as a backup. An empty `id` selects the operation that is running now. */
 export async function getOperation({ volumes }: BackupClients, claim: Located, id: string): Promise<OperationView> {
   const request = { namespace: claim.namespace, claim: claim.name, id };
-  return operationView(await call<VolumeOperation>((done) => volumes.getOperation(request, done)));
+  return operationView(await volumes.getOperation(request));
 }
 
 export async function listBackups(clients: BackupClients, claim: Located): Promise<BackupList> {
   const list = (ifConfigured: boolean): Promise<ListBackupsResponse> =>
-    call((done) => clients.backups.list({ namespace: claim.namespace, claim: claim.name, ifConfigured }, done));
+    clients.backups.list({ namespace: claim.namespace, claim: claim.name, ifConfigured });
   // The running operation is read before the list. A backup that ends between the two requests then appears as running
   // or in the list, and is never missed.
   const inFlight = await getOperation(clients, claim, '').catch((error: unknown) => {
@@ -70,9 +69,7 @@ export async function listBackups(clients: BackupClients, claim: Located): Promi
 }
 
 export async function createBackup({ backups }: BackupClients, claim: Located): Promise<StartedOperations> {
-  const { operation, others, wasInFlight } = await call<CreateBackupResponse>((done) =>
-    backups.create({ namespace: claim.namespace, claim: claim.name }, done),
-  );
+  const { operation, others, wasInFlight } = await backups.create({ namespace: claim.namespace, claim: claim.name });
   const operations = [operation!, ...others].map(operationView);
   if (!wasInFlight) return { operations };
   const note = `No new backup was started, because one of ${operation!.claim} was in flight. To save the latest writes, back up again after it.`;

@@ -1,5 +1,4 @@
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import type { ControlClient, NodesClient } from '../client/services.ts';
 import { defaultDrainSeconds, drainNode, setUnschedulable } from '../nodes/maintenance.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { isCurrent } from '../objects/rollout.ts';

@@ -1,6 +1,6 @@
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { diffLines, type FieldChange, type HistoryOptions, readHistory } from '../history/index.ts';
 import type { Located } from './parameters.ts';
 import type { Calls } from './protocol.ts';

@@ -1,4 +1,5 @@
 // The parts of an object's page that other objects, or the nodes, hold.
+
 import { X509Certificate } from 'node:crypto';
 import { usageHistoryShape } from '../../daemon/apimachinery/balsa/usage-history.ts';
 import { isControlledBy } from '../../daemon/apimachinery/owner-reference.ts';
@@ -8,8 +9,8 @@ import type { Event, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../daemon/apimachinery/types/networking-v1.ts';
 import { failureOf, isComplete } from '../../daemon/health/rules/workloads.ts';
 import { inTurns } from '../../daemon/lib/in-turns.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawText } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { readKubeletReport } from '../cluster/kubelet-report.ts';
 import { inOrder, lastSeen } from '../objects/event-rows.ts';
 import { describeKeptLog, isLogOf, linesOfKeptLog, readKeptLogs } from '../objects/kept-logs.ts';

@@ -1,7 +1,7 @@
 import { subjectText } from '../../daemon/health/problem.ts';
 import { inTurns } from '../../daemon/lib/in-turns.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import {
   type Explanation,

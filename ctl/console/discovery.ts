@@ -1,7 +1,7 @@
 import type { Resource } from '../../daemon/apimachinery/resource.ts';
 import type { APIGroupList, APIResourceList } from '../../daemon/apimachinery/types/meta-v1.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawJson } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { failureText } from './failure.ts';
 import { findResource, qualifiedKind } from './kinds.ts';
 import type { Calls } from './protocol.ts';

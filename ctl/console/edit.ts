@@ -1,18 +1,17 @@
 import { createHmac, randomBytes } from 'node:crypto';
-import { status } from '@grpc/grpc-js';
 import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Secret } from '../../daemon/apimachinery/types/core-v1.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { rawText } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { fieldChanges } from '../history/index.ts';
 import { textOfLoss } from '../losses/report.ts';
 import { updateLosses } from '../losses/update.ts';
 import { typedName, write } from '../objects/objects.ts';
 import { diffText, isOfStatus } from './changes.ts';
-import { codeOf } from './failure.ts';
 import type { Edit, Review } from './protocol.ts';
 import { isSecret, refusePlaceholders } from './secrets.ts';
 import { threeWayMerge } from './three-way-merge.ts';
@@ -88,7 +87,7 @@ async function writeEdit(
     try {
       return { ...plan, stored: await write(client, 'PUT', `${path}?${query}`, plan.wanted) };
     } catch (error) {
-      if (codeOf(error) !== status.ABORTED || attempt === maxAttempts) throw error;
+      if (!hasStatus(error, grpcStatus.aborted) || attempt === maxAttempts) throw error;
     }
   }
 }

@@ -1,7 +1,7 @@
 import { StringDecoder } from 'node:string_decoder';
 import { stripVTControlCharacters } from 'node:util';
 import { repeat } from '../../daemon/lib/periodic.ts';
-import type { ControlClient, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { escapeControls } from '../output/terminal.ts';
 import type { StreamHandler } from './http-server.ts';
 import { targetIn } from './parameters.ts';
@@ -58,7 +58,7 @@ export const streamLogs =
     const { namespace, name: pod } = targetIn(parameters);
     const previous = parameters['previous'] === 'true';
     const search = String(parameters['search'] ?? '');
-    const call = client.logs({
+    const request = {
       namespace,
       pod,
       container: String(parameters['container'] ?? ''),
@@ -66,8 +66,7 @@ export const streamLogs =
       previous,
       timestamps: parameters['timestamps'] === 'true',
       tailLines: search === '' ? BigInt(maxLogLines) : undefined,
-    });
-    closed.addEventListener('abort', () => call.cancel());
+    };
     const tail = new LogTail(search);
     const flush = async (): Promise<void> => {
       const update = tail.take();
@@ -75,7 +74,7 @@ export const streamLogs =
     };
     void repeat(batchMs, closed, flush);
     try {
-      for await (const { chunk } of call as AsyncIterable<LogsResponse>) tail.add(chunk);
+      for await (const { chunk } of client.logs(request, { signal: closed })) tail.add(chunk);
     } finally {
       tail.end();
       await flush();

@@ -1,4 +1,4 @@
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { deletionLosses } from '../losses/deletion.ts';
 import { nodePodLosses, rolloutLosses } from '../losses/pods.ts';
 import { type Loss, textOfLoss } from '../losses/report.ts';

@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
 import { pods } from '../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../daemon/lib/testing/eventually.ts';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { Mirror } from './mirror.ts';
 
 const versioned = (name, resourceVersion) => ({ metadata: { namespace: 'a', name, resourceVersion } });
@@ -10,8 +10,8 @@ const versioned = (name, resourceVersion) => ({ metadata: { namespace: 'a', name
 t.test('a mirror narrows, pages, resumes, lists again, and says when it is stale', async (t) => {
   const calls = [];
   const client = {
-    raw({ path }) {
-      const call = Object.assign(new PassThrough({ objectMode: true }), { path, cancel: () => call.destroy() });
+    raw({ path }, { signal }) {
+      const call = Object.assign(new PassThrough({ objectMode: true, signal }), { path });
       calls.push(call);
       return call;
     },
@@ -24,13 +24,13 @@ t.test('a mirror narrows, pages, resumes, lists again, and says when it is stale
         for (const value of values) call.write({ chunk: Buffer.from(`${JSON.stringify(value)}\n`) });
         call.end();
       },
-      fail: (code) => call.destroy(Object.assign(new Error(), { code, details: 'no' })),
+      fail: (code) => call.destroy(new GrpcError(code, 'no')),
     };
   };
   const watchFrom = (version) =>
     next(`/namespaces/a/pods?watch=true&resourceVersion=${version}&allowWatchBookmarks=true`);
   const listInNamespace = async () => {
-    (await next('/pods?limit=1000')).fail(status.PERMISSION_DENIED);
+    (await next('/pods?limit=1000')).fail(grpcStatus.permissionDenied);
     return next('/namespaces/a/pods?limit=1000');
   };
   const stopped = new AbortController();
@@ -51,10 +51,10 @@ t.test('a mirror narrows, pages, resumes, lists again, and says when it is stale
   const again = await listInNamespace();
   t.same(seen(), ['live', 'a/two']);
   again.reply({ metadata: { resourceVersion: '20' }, items: [versioned('three')] });
-  (await watchFrom(20)).fail(status.UNAVAILABLE);
+  (await watchFrom(20)).fail(grpcStatus.unavailable);
   const last = await listInNamespace();
   t.same(seen(), ['stale', 'a/three']);
-  last.fail(status.PERMISSION_DENIED);
+  last.fail(grpcStatus.permissionDenied);
   await until(() => mirror.state !== 'stale');
   t.same(seen(), ['forbidden']);
 });

@@ -8,8 +8,8 @@ import type { WatchEvent } from '../../daemon/client/api-client.ts';
 import { listAndWatch, type Retry } from '../../daemon/client/list-and-watch.ts';
 import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
 import { systemClock } from '../../daemon/lib/clock.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { rawChunks, rawJson } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { linesOf } from '../objects/pod-logs.ts';
 import { failureText, isForbidden, isNotFound } from './failure.ts';
 

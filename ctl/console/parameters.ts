@@ -1,6 +1,6 @@
 import type { Resource } from '../../daemon/apimachinery/resource.ts';
 import { resourcePath } from '../../daemon/client/resource-path.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { resolveKind } from './discovery.ts';
 import type { Parameters } from './http-server.ts';

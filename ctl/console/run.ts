@@ -2,13 +2,12 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { commonNameOf } from '../../daemon/transport/tls/subject.ts';
-import { BackupsClient } from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
-import { type ConnectionFlags, connect, kubeconfigOf } from '../client/connection.ts';
+import { BackupsService } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { VolumesService } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { type ConnectionFlags, clientBeside, connect, kubeconfigOf } from '../client/connection.ts';
 import { credentialsOf, type UserCredentials } from '../client/credentials/user-credentials.ts';
+import type { ControlClient } from '../client/services.ts';
 import { whoAmI } from '../client/who-am-i.ts';
 import { Access, tokenMinutes } from './access.ts';
 import { browserProgram, openBrowser } from './browser.ts';
@@ -77,17 +76,17 @@ async function offerLinks(newLink: () => string, open: boolean): Promise<void> {
 /** Serves the console as the user of the kubeconfig, until the process is told to end. */
 export async function runConsole(flags: ConnectionFlags, { port, namespace, open }: ConsoleOptions): Promise<void> {
   const { context } = kubeconfigOf(flags);
-  const client = connect(flags);
+  using client = connect(flags);
   const clients = {
     control: client,
-    nodes: connect(flags, NodesClient),
-    backups: connect(flags, BackupsClient),
-    volumes: connect(flags, VolumesClient),
+    nodes: clientBeside(client, NodesService),
+    backups: clientBeside(client, BackupsService),
+    volumes: clientBeside(client, VolumesService),
   };
   const stopped = new AbortController();
   try {
     // A wrong address or credential is reported here, as by any other command.
-    await call((done) => client.status({ withoutWorkloads: true }, done)).catch((error: unknown) => {
+    await client.status({ withoutWorkloads: true }).catch((error: unknown) => {
       if (!isForbidden(error)) throw error;
     });
     const scope = { only: namespace, fallback: context.namespace ?? 'default' };
@@ -114,6 +113,5 @@ export async function runConsole(flags: ConnectionFlags, { port, namespace, open
     await offerLinks(() => `http://127.0.0.1:${server.port}/#token=${access.newToken()}`, open).finally(server.stop);
   } finally {
     stopped.abort();
-    for (const each of Object.values(clients)) each.close();
   }
 }

@@ -1,14 +1,13 @@
-import { Metadata } from '@grpc/grpc-js';
 import type { ProblemLevel } from '../../daemon/health/finding.ts';
 import { type Judgement, judgeCluster, type Verdict } from '../../daemon/health/judge.ts';
 import { subjectText } from '../../daemon/health/problem.ts';
 import { lostNodeRule } from '../../daemon/health/rules/nodes.ts';
 import { routeRules } from '../../daemon/health/rules/routes.ts';
 import { podRule, workloadRules } from '../../daemon/health/rules/workloads.ts';
-import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { ControlClient } from '../client/services.ts';
 import { askMembers, roleOf } from '../cluster/member-status.ts';
 import { formatBytes } from '../output/columns.ts';
 import { failureText, isForbidden } from './failure.ts';
@@ -73,10 +72,7 @@ export function serversOf(
 
 /** Has a server run the rules on the objects, which takes a list of each kind. compat(0.5.0): That release has no rules. */
 export async function readJudgement(client: ControlClient): Promise<Judged | undefined> {
-  const deadline = Date.now() + judgementTimeoutMs;
-  const { judgement, nodes } = await call<StatusResponse>((done) =>
-    client.status({}, new Metadata(), { deadline }, done),
-  );
+  const { judgement, nodes } = await client.status({}, { timeoutMs: judgementTimeoutMs });
   return judgement ? { judgement: JSON.parse(judgement), nodes } : undefined;
 }
 
@@ -90,10 +86,7 @@ export async function readServers(
   judged: Judged | undefined,
 ): Promise<{ servers: Servers; stale?: string }> {
   try {
-    const deadline = Date.now() + statusTimeoutMs;
-    const reply = await call<StatusResponse>((done) =>
-      client.status({ withoutWorkloads: true }, new Metadata(), { deadline }, done),
-    );
+    const reply = await client.status({ withoutWorkloads: true }, { timeoutMs: statusTimeoutMs });
     return { servers: serversOf(reply, await askMembers(flags, reply), judged), stale: reply.apiError || undefined };
   } catch (error) {
     const none = { members: [], faults: [] };

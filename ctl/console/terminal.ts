@@ -1,5 +1,6 @@
-import { Metadata } from '@grpc/grpc-js';
-import type { ControlClient, ExecResponse, ExecStart } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ExecRequest, ExecStart } from '../../proto/generated/balsa/control/v1/control.ts';
+import { requestsAfter } from '../client/requests.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { Parameters, StreamHandler } from './http-server.ts';
 import { targetIn } from './parameters.ts';
 
@@ -18,12 +19,11 @@ const isSize = (value: number): boolean => Number.isInteger(value) && value > 0 
 
 /** Does what closing a terminal window does. The runtime would leave the shell running when its connection ends. */
 function hangUp(client: ControlClient, place: ShellTarget, pid: string): void {
-  const call = client.exec(new Metadata(), { deadline: Date.now() + hangUpTimeoutMs });
-  const command = ['sh', '-c', `kill -HUP ${pid}`];
-  call.on('error', ({ message }) =>
+  const value = { ...place, command: ['sh', '-c', `kill -HUP ${pid}`], stdin: false, tty: false };
+  const requests = requestsAfter<ExecRequest>({ request: { $case: 'start', value } });
+  Array.fromAsync(client.exec(requests, { timeoutMs: hangUpTimeoutMs })).catch(({ message }: Error) =>
     process.stderr.write(`balsactl: a shell may be left in pod ${place.pod}: ${message}\n`),
   );
-  call.resume().write({ request: { $case: 'start', value: { ...place, command, stdin: false, tty: false } } });
 }
 
 /** Runs a shell in a container. Its output goes to the page as binary messages; the page sends `TerminalInput`. */
@@ -32,20 +32,19 @@ export const streamTerminal =
   async (socket, parameters, closed) => {
     const { namespace, name: pod } = targetIn(parameters);
     const place = { namespace, pod, container: String(parameters['container'] ?? '') };
-    const call = client.exec();
+    const value = { ...place, command: ['sh', '-c', shell], stdin: true, tty: true };
+    const requests = requestsAfter<ExecRequest>({ request: { $case: 'start', value } });
+    const cancelled = new AbortController();
     let undrawn = 0;
     let resume = (): void => {};
     const receive = ({ input, columns, rows, drawn }: Parameters): void => {
       const [width, height] = [Number(columns), Number(rows)];
-      if (isSize(width) && isSize(height)) call.write({ request: { $case: 'size', value: { width, height } } });
-      if (typeof input === 'string') call.write({ request: { $case: 'stdin', value: Buffer.from(input) } });
+      if (isSize(width) && isSize(height)) requests.write({ request: { $case: 'size', value: { width, height } } });
+      if (typeof input === 'string') requests.write({ request: { $case: 'stdin', value: Buffer.from(input) } });
       if (typeof drawn !== 'number') return;
       undrawn -= drawn;
       resume();
     };
-    call.write({
-      request: { $case: 'start', value: { ...place, command: ['sh', '-c', shell], stdin: true, tty: true } },
-    });
     receive({ columns: parameters['columns'], rows: parameters['rows'] });
     socket.on('message', (data) => {
       try {
@@ -66,11 +65,11 @@ export const streamTerminal =
     closed.addEventListener('abort', () => {
       hangUpIfClosed();
       resume();
-      setTimeout(() => call.cancel(), hangUpTimeoutMs).unref();
+      setTimeout(() => cancelled.abort(), hangUpTimeoutMs).unref();
     });
 
     try {
-      for await (const { response } of call as AsyncIterable<ExecResponse>) {
+      for await (const { response } of client.exec(requests, cancelled)) {
         if (response?.$case === 'exit') {
           if (response.value.message !== '') throw new Error(response.value.message);
           return;
@@ -89,6 +88,5 @@ export const streamTerminal =
     } finally {
       // The shell has exited, so its process ID may be reused by another process.
       isOver = true;
-      call.end();
     }
   };

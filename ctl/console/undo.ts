@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import {
   applyUndo,

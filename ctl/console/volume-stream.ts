@@ -1,7 +1,7 @@
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { isMissing, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import type { ReplicationState } from '../../daemon/volumes/replication/rules/health.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { list } from '../objects/objects.ts';
 import { replicatedAmong } from '../volumes/replication.ts';

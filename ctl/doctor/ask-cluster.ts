@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { within } from '../../daemon/lib/bounded-wait.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
-import { messageOf } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { Finding } from './checks.ts';
 
 const timeoutMs = 3000;
@@ -17,14 +17,11 @@ export async function askCluster(
   const kubeconfig = flags.kubeconfig ?? join(dataDir, 'admin.kubeconfig');
   if (flags.kubeconfig === undefined && !existsSync(kubeconfig)) return [];
 
-  let client: ControlClient | undefined;
   try {
-    client = connect({ ...flags, kubeconfig });
+    using client = connect({ ...flags, kubeconfig });
     return (await within(timeoutMs, examine(client))) ?? 'no answer';
   } catch (error) {
-    return messageOf(error).split('\n')[0] ?? '';
-  } finally {
-    client?.close();
+    return errorMessage(error).split('\n')[0] ?? '';
   }
 }
 

@@ -12,9 +12,8 @@ import {
   whyClusterCannotReplicate,
   whyReplicasAreRefused,
 } from '../../daemon/volumes/replication/rules/placement.ts';
-import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { fewServersCaveat } from '../losses/few-servers.ts';
 import { list } from '../objects/objects.ts';
 import { askCluster } from './ask-cluster.ts';
@@ -43,7 +42,7 @@ async function examineCluster(client: ControlClient): Promise<Finding[]> {
     const lack = whyReplicasAreRefused(storageClass) ?? whyClusterCannotReplicate(nodes, storageClass);
     return lack ? warning(`new claims of ${subject} would wait`, lack) : ok(`${subject} has nodes for two copies`);
   });
-  const caveat = fewServersCaveat(await call<StatusResponse>((done) => client.status({}, done)));
+  const caveat = fewServersCaveat(await client.status({}));
   return caveat ? [...findings, warning(caveat, 'run three servers')] : findings;
 }
 

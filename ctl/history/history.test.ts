@@ -1,4 +1,5 @@
 import t from 'tap';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { readHistory } from './changes.ts';
 import { diffLines } from './diff-lines.ts';
 import { fieldChanges } from './field-changes.ts';
@@ -58,12 +59,12 @@ t.test('a moment is found across pages, and a doubt is told', async (t) => {
   await t.rejects(stateAt(get, '/a', { time: 4000 }), /reaches back only to/);
 });
 
-t.test('an older server, which answers with the object or with NotFound, is named as such', async (t) => {
-  for (const old of [
+t.test('an extension server, which answers with the object or with NotFound, is named as such', async (t) => {
+  for (const get of [
     async () => '{"kind":"Pod","metadata":{}}',
-    () => Promise.reject(Object.assign(new Error(), { code: 5 })),
+    () => Promise.reject(new GrpcError(grpcStatus.notFound, '')),
   ])
-    await t.rejects(readHistory(old, '/a'), /older balsad/);
+    await t.rejects(readHistory(get, '/a'), /keeps no history/);
 });
 
 t.test('a diff names items, compares texts by line, and shows a new order', async (t) => {

@@ -12,14 +12,12 @@ export interface PageOptions {
   readonly before?: number | undefined;
 }
 
-/** compat(0.1.0): The server ignored `?history`, as older servers and extension servers do. */
+/** The server ignored `?history`, as extension servers do. */
 export class NoHistoryError extends Error {
   override readonly name = 'NoHistoryError';
 
   constructor() {
-    super(
-      'the server keeps no history of this resource: it runs an older balsad, which needs an upgrade, or the resource is not stored by it',
-    );
+    super('the server keeps no history of this resource: the resource is not stored by it');
   }
 }
 

@@ -1,5 +1,5 @@
-// compat(0.3.0): Balsa 0.3.0 did not read k3s's systemd unit. Scripts written for 0.3.0 therefore repeat the unit's flags on the
-// command line of `balsactl install`, and omit those that would keep the node from starting. Those flags must stay omitted.
+// A command line of `balsactl install` may repeat the flags of k3s's unit, and omit those that would keep the node from
+// starting. Those flags must stay omitted.
 
 import type { K3sNote } from '../../daemon/config/k3s/k3s-config.ts';
 import type { K3sCommand } from '../../daemon/config/k3s/load.ts';

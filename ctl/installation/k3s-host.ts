@@ -180,8 +180,8 @@ export function planK3sHost(request: HostRequest): HostPlan {
   const { flags, command, installed, environment, root } = request;
   const dataDir = givenOptions({ ...flags, k3sConfig: '' }, installed).get('dataDir')?.value ?? defaultDataDir;
   const isNew = isNewNode(String(dataDir));
-  // compat(0.3.0): The flags of k3s's service are read only for a new node, or for one that was installed with them. Any other
-  // node, such as one that 0.3.0 installed, must keep its name and its address ranges, which those flags could change.
+  // The flags of k3s's service are read only for a new node, or for one that was installed with them. Any other
+  // node must keep its name and its address ranges, which those flags could change.
   if (root !== undefined && command !== undefined && (isNew || includesHost(installed[environmentName('k3sConfig')])))
     return takeOver(request, command.role, root, isNew);
   const config = loadWithK3s(flags, command, installed, environment);

@@ -1,15 +1,15 @@
 // Keeps the pods of a granted namespace off the nodes and from displacing others, with a label and a quota that the
 // roles `edit` and `admin` cannot change. Both outlast the grant, as the tokens that its user has made may do.
-import { Metadata, status } from '@grpc/grpc-js';
+
 import { enforceLabel } from '../../daemon/apimachinery/balsa/access-grant.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Namespace } from '../../daemon/apimachinery/types/core-v1.ts';
 import { runtimeclasses } from '../../daemon/apimachinery/types/resources.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
-import { hasCode, messageOf } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { rawJson, rawText } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { parseIfFound, write } from '../objects/objects.ts';
 import { listReadable, systemPriorities } from './grant-obstacles.ts';
 import type { Grantee } from './grants.ts';
@@ -36,18 +36,15 @@ async function tryHostPod(client: ControlClient, grantee: Grantee, runtimeClassN
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'balsa-access-trial-' }, spec };
   const path = `${namespacePath(grantee.namespace)}/pods?dryRun=All`;
   const request = { path, replace: false, body: Buffer.from(JSON.stringify(pod)) };
-  const create = (metadata: Metadata): Promise<unknown> => call((done) => client.write(request, metadata, done));
 
-  const asPodMaker = new Metadata();
-  asPodMaker.set('impersonate-user', podMaker);
   try {
-    await create(asPodMaker).catch((error: unknown) => {
-      if (!messageOf(error).includes('cannot impersonate')) throw error;
-      return create(new Metadata());
+    await client.write(request, { headers: { 'impersonate-user': podMaker } }).catch((error: unknown) => {
+      if (!errorMessage(error).includes('cannot impersonate')) throw error;
+      return client.write(request);
     });
     return {};
   } catch (error) {
-    return { level: /violates PodSecurity "(baseline|restricted):/.exec(messageOf(error))?.[1], error };
+    return { level: /violates PodSecurity "(baseline|restricted):/.exec(errorMessage(error))?.[1], error };
   }
 }
 
@@ -67,7 +64,7 @@ async function labelNamespace(client: ControlClient, grantee: Grantee): Promise<
     await setLevel(client, namespace, byDefault ?? 'baseline');
     return true;
   } catch (error) {
-    if (!hasCode(error, status.PERMISSION_DENIED)) throw error;
+    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
     if (byDefault !== undefined) return false;
     throw new Error(
       `namespace ${namespace} does not enforce Pod Security's baseline, and you are forbidden to label it\nhint: ask an administrator of the cluster to make the first grant there`,
@@ -87,7 +84,7 @@ async function requireEnforcement(client: ControlClient, grantee: Grantee): Prom
     throw new Error(
       trial.error === undefined
         ? `Pod Security is turned off, or exempts namespace ${namespace}, so a pod there could read the nodes' files\nhint: see the settings disable-admission-plugins and admission-control-config-file`
-        : `cannot check that namespace ${namespace} enforces Pod Security: ${messageOf(trial.error)}`,
+        : `cannot check that namespace ${namespace} enforces Pod Security: ${errorMessage(trial.error)}`,
     );
 
   for (const { metadata } of await listReadable(client, [runtimeclasses], namespace)) {
@@ -108,7 +105,7 @@ async function refuseSystemPriorities(client: ControlClient, namespace: string):
     if ((await parseIfFound(rawText(client, `${path}/${quotaName}`))) !== undefined) return undefined;
     return await write(client, 'POST', path, quota);
   } catch (error) {
-    if (hasCode(error, status.PERMISSION_DENIED, status.ALREADY_EXISTS)) return undefined;
+    if (hasStatus(error, grpcStatus.permissionDenied, grpcStatus.alreadyExists)) return undefined;
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 // Reads what keeps a grant from being confined to its namespace. It changes nothing.
-import { status } from '@grpc/grpc-js';
+
 import { violations } from '../../daemon/api/admission/pod-security/checks.ts';
 import { latest } from '../../daemon/api/admission/pod-security/policy.ts';
 import { isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
@@ -9,9 +9,9 @@ import type { CronJob, Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod, PodTemplateSpec } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { resourcePath } from '../../daemon/client/resource-path.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { hasCode } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { rawJson } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 
 /** The priority classes whose pods displace those of every namespace, the cluster's own among them. */
 export const systemPriorities = ['system-cluster-critical', 'system-node-critical'];
@@ -42,7 +42,7 @@ export async function listReadable(
       const { items } = await rawJson<ObjectList<KubernetesObject>>(client, resourcePath(type, scope));
       return items.map((item) => ({ ...item, kind: type.kind }));
     } catch (error) {
-      if (!hasCode(error, status.PERMISSION_DENIED)) throw error;
+      if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
       return type.namespaced && scope.namespace === undefined ? list(type, { namespace }) : [];
     }
   };

@@ -1,5 +1,5 @@
 // A grant is a service account and a role binding, which `balsactl access` creates and deletes together.
-import { status } from '@grpc/grpc-js';
+
 import {
   enforceLabel,
   GrantScope,
@@ -11,10 +11,11 @@ import {
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { RoleBinding, RoleRef } from '../../daemon/apimachinery/types/rbac-v1.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
-import { hasCode, isNotFound, messageOf } from '../client/errors.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { isNotFound } from '../client/errors.ts';
 import { rawText } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { parseIfFound, typedName, write } from '../objects/objects.ts';
 import { type Changes, confineNamespace, enforcedLevelOf, removeLevel } from './confinement.ts';
 import { demandingPods, listReadable } from './grant-obstacles.ts';
@@ -69,7 +70,7 @@ function byOrigin(objects: GrantObjects): { own: KubernetesObject[]; foreign: Ku
 async function deleteByUid(client: ControlClient, { kind, metadata }: KubernetesObject): Promise<void> {
   const { name = '', namespace = '', uid } = metadata ?? {};
   const resource = kind === 'RoleBinding' ? `rolebindings.${rbacGroup}` : `${kind?.toLowerCase()}s`;
-  await call((done) => client.delete({ resource, name, namespace, uid, labelSelector: '' }, done)).catch((error) => {
+  await client.delete({ resource, name, namespace, uid, labelSelector: '' }).catch((error) => {
     // The garbage collector also deletes the binding of a deleted account.
     if (!isNotFound(error)) throw error;
   });
@@ -86,7 +87,7 @@ async function requireRole(client: ControlClient, { role, namespace }: Grant): P
         `there is no ${role.kind} ${role.name}\nhint: --role takes view, edit, admin, another ClusterRole, or role/<name> for a Role of the namespace`,
       );
     // A namespace's administrator cannot read ClusterRoles. For such a user, the API refuses to bind a missing role.
-    if (!hasCode(error, status.PERMISSION_DENIED)) throw error;
+    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
   }
 }
 
@@ -206,11 +207,11 @@ export async function grantAccess(
   } catch (error) {
     for (const object of created)
       await deleteByUid(client, object).catch((cause: unknown) =>
-        warnOnStderr(`${typedName(object)} is left (${messageOf(cause)}): remove it with ${revokeCommand(grant)}`),
+        warnOnStderr(`${typedName(object)} is left (${errorMessage(cause)}): remove it with ${revokeCommand(grant)}`),
       );
     if (changes.isLabelled)
       await removeLevel(client, grant.namespace).catch((cause: unknown) =>
-        warnOnStderr(`namespace ${grant.namespace} keeps the label ${enforceLabel} (${messageOf(cause)})`),
+        warnOnStderr(`namespace ${grant.namespace} keeps the label ${enforceLabel} (${errorMessage(cause)})`),
       );
     throw error;
   }

@@ -1,13 +1,14 @@
 // Chooses the address for a kubeconfig that is used on another machine.
+
 import type { Endpoints } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { hostOf, httpsUrl } from '../../daemon/lib/host-port.ts';
 import { findConnectionFault } from '../../daemon/transport/connection-fault.ts';
 import { certificatesOf } from '../../daemon/transport/tls/bundle.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import { apiAddressOf } from '../client/addresses.ts';
 import { rawJson } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 
 const probeTimeoutMs = 3000;
 

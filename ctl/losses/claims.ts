@@ -1,8 +1,9 @@
 // Finds the claims that go with other objects, and says what becomes of their data.
+
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get, list, typedName } from '../objects/objects.ts';
 import { lossOfClaim } from './erased-volumes.ts';
 import { ifReadable, type Loss } from './report.ts';

@@ -1,11 +1,12 @@
 // Every command says here whether it removes or replaces something, and a test shows that it tells the user.
 
 import { promisify } from 'node:util';
-import { type MethodDefinition, Server, ServerCredentials, status } from '@grpc/grpc-js';
+import { type MethodDefinition, Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import t, { type Test } from 'tap';
 import { balsadCommand } from '../../daemon/node/command-line.ts';
 import { controlServerName } from '../../daemon/transport/grpc/channel-options.ts';
+import { grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import {
   BackupsService,
@@ -147,7 +148,7 @@ async function startServer(t: Test, replies: Replies): Promise<string> {
   for (const [method, response] of replies)
     server.addService({ method }, { method: (_, done) => done(null, response) });
   // `register` leaves a method alone that has a handler.
-  const refuse = (_, done): void => done({ code: status.PERMISSION_DENIED });
+  const refuse = (_, done): void => done({ code: grpcStatus.permissionDenied });
   for (const { path, responseSerialize, requestDeserialize } of Object.values(ControlService))
     server.register(path, refuse, responseSerialize, requestDeserialize, 'unary');
   const tls = ServerCredentials.createSsl(null, [{ cert_chain: Buffer.from(cert), private_key: Buffer.from(key) }]);

@@ -1,11 +1,12 @@
 // What goes with a deleted object, besides the object itself.
+
 import { type HelmChart, releaseNameAnnotation } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import { temporaryVolumesOf } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../../daemon/apimachinery/types/apiextensions-v1.ts';
 import type { Namespace, Node, PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get, list, type ObjectReference, typedName } from '../objects/objects.ts';
 import { claimLosses, claimsDeletedWith, claimsIn } from './claims.ts';
 import { lossOfVolume } from './erased-volumes.ts';

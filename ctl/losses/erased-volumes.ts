@@ -1,4 +1,5 @@
 // Only local-path volumes have a trash. Any other provisioner erases a deleted volume for good.
+
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { provisionedBy, storageProvisioner } from '../../daemon/apimachinery/volume-match.ts';
 import {
@@ -6,7 +7,7 @@ import {
   localPathProvisioner,
   rancherProvisioner,
 } from '../../daemon/volumes/directories/rules/volume.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get } from '../objects/objects.ts';
 import { ifReadable, type Loss, permanent } from './report.ts';
 

@@ -1,9 +1,10 @@
 // What is lost when a command ends pods.
+
 import { drainLosses, staysWithNode, temporaryVolumesOf } from '../../daemon/apimachinery/balsa/pod-losses.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get, list, type ObjectReference, typedName } from '../objects/objects.ts';
 import { checkLosses, ifReadable, type Loss, permanent } from './report.ts';
 

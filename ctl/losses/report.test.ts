@@ -1,18 +1,18 @@
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { checkLosses } from './report.ts';
 
-const searchFailingWith = (code) => checkLosses(() => Promise.reject(Object.assign(new Error('no list'), { code })));
+const searchFailingWith = (code) => checkLosses(() => Promise.reject(new GrpcError(code, 'no list')));
 
 t.test('a search that breaks down counts as a permanent loss', async (t) => {
-  for (const code of [status.INTERNAL, status.DEADLINE_EXCEEDED])
+  for (const code of [grpcStatus.internal, grpcStatus.deadlineExceeded])
     t.strictSame(await searchFailingWith(code), [{ permanent: 'could not check what is lost: no list' }]);
 });
 
 t.test('a search that the user may not make is only reported', async (t) => {
-  t.strictSame(await searchFailingWith(status.PERMISSION_DENIED), ['could not check what is lost: no list']);
+  t.strictSame(await searchFailingWith(grpcStatus.permissionDenied), ['could not check what is lost: no list']);
 });
 
 t.test('an unavailable server ends the command', async (t) => {
-  await t.rejects(searchFailingWith(status.UNAVAILABLE), /no list/);
+  await t.rejects(searchFailingWith(grpcStatus.unavailable), /no list/);
 });

@@ -1,8 +1,9 @@
 // A loss is a sentence that names something which a command removes or replaces.
-import { status } from '@grpc/grpc-js';
+
 import { confirm } from '../../daemon/lib/confirm.ts';
-import { hasCode, isNotFound, messageOf } from '../client/errors.ts';
-import { isExplained } from '../command-line/exit-codes.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { ExplainedError, isNotFound } from '../client/errors.ts';
 
 /** Neither `undo` nor the trash brings this back, so the command asks first. */
 export interface PermanentLoss {
@@ -45,15 +46,15 @@ export async function checkLosses(search: () => Promise<Loss[]>): Promise<Loss[]
   try {
     return await search();
   } catch (error) {
-    if (isExplained(error) || hasCode(error, status.UNAVAILABLE)) throw error;
+    if (error instanceof ExplainedError || hasStatus(error, grpcStatus.unavailable)) throw error;
 
-    const text = `could not check what is lost: ${messageOf(error)}`;
-    const hasBrokenDown = hasCode(
+    const text = `could not check what is lost: ${errorMessage(error)}`;
+    const hasBrokenDown = hasStatus(
       error,
-      status.INTERNAL,
-      status.UNKNOWN,
-      status.DEADLINE_EXCEEDED,
-      status.RESOURCE_EXHAUSTED,
+      grpcStatus.internal,
+      grpcStatus.unknown,
+      grpcStatus.deadlineExceeded,
+      grpcStatus.resourceExhausted,
     );
     return [hasBrokenDown ? permanent(text) : text];
   }
@@ -64,7 +65,7 @@ export async function ifReadable<T>(read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;
   } catch (error) {
-    if (isNotFound(error) || hasCode(error, status.PERMISSION_DENIED)) return undefined;
+    if (isNotFound(error) || hasStatus(error, grpcStatus.permissionDenied)) return undefined;
     throw error;
   }
 }

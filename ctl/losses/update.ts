@@ -1,9 +1,10 @@
 // The data that is deleted when an object is scaled, edited or applied.
+
 import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get, type ObjectReference, typedName } from '../objects/objects.ts';
 import { claimLosses, claimsIn } from './claims.ts';
 import { lossOfVolume } from './erased-volumes.ts';

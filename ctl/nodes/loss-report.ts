@@ -12,10 +12,10 @@ import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { fullImageName } from '../../daemon/kubelet/images/reference.ts';
 import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import { copyOn, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
-import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { Departure, type NodeObstacle, NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { call, withServer } from '../client/call.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { Departure, type NodeObstacle, NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { type ConnectionFlags, connect, withServer } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { askMembers } from '../cluster/member-status.ts';
 import { askObstacles } from '../cluster/node-obstacles.ts';
 import { readFastFailover } from '../cluster/settings.ts';
@@ -176,7 +176,7 @@ export function lossesOn(node: Node, facts: Facts, { fastFailover, onlyImages, l
 
 async function readLossReport(program: Command, client: ControlClient, name: string): Promise<LossReport> {
   const flags = program.opts<ConnectionFlags>();
-  const status = await call<StatusResponse>((done) => client.status({}, done));
+  const status = await client.status({});
   if (status.apiError !== '') throw new Error(`cannot read the cluster: ${status.apiError}; see balsactl status`);
   const answering = [...(await askMembers(flags, status)).keys()];
   // A server that was only slow would turn the whole report into a lost quorum, so it is asked twice.
@@ -203,9 +203,8 @@ async function readLossReport(program: Command, client: ControlClient, name: str
 }
 
 async function withObstacles(program: Command, report: LossReport): Promise<LossReport> {
-  const client = connect(program.opts<ConnectionFlags>(), NodesClient);
+  using client = connect(program.opts<ConnectionFlags>(), NodesService);
   const { obstacles, whyUnknown } = await askObstacles(client, { node: report.node, departure: Departure.DRAIN });
-  client.close();
   if (whyUnknown === undefined) return { ...report, obstacles };
   return { ...report, notChecked: [...report.notChecked, { what: 'what a drain would wait for', reason: whyUnknown }] };
 }

@@ -1,28 +1,15 @@
 // Cordons and drains a node, for the command line and the console.
 
-import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
 import { describeVolumes } from '../../daemon/volumes/entries/control-api/for-balsactl.ts';
-import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import {
-  Departure,
-  type DrainNodeRequest,
-  type DrainNodeResponse,
-  type NodesClient,
-} from '../../proto/generated/balsa/control/v1/nodes.ts';
-import { call } from '../client/call.ts';
+import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { Departure, type DrainNodeRequest } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import type { ControlClient, NodesClient } from '../client/services.ts';
 import { askObstacles } from '../cluster/node-obstacles.ts';
 import { get, patch } from '../objects/objects.ts';
 import { volumesOn } from '../volumes/move-all.ts';
 
 export const defaultDrainSeconds = 120;
-
-const unlessUnimplemented =
-  <T>(fallback: T) =>
-  (error: ServiceError): T => {
-    if (error.code !== status.UNIMPLEMENTED) throw error;
-    return fallback;
-  };
 
 /** Cordons or uncordons a node. Returns false if the node was already in that state. */
 export async function setUnschedulable(client: ControlClient, node: string, unschedulable: boolean): Promise<boolean> {
@@ -51,11 +38,10 @@ export async function drainNode(
     warn(`${message}; ${isOverruled ? 'the drain goes on' : `the drain waits up to ${seconds} s for that`}`);
   }
 
-  const { left, warnings, replacesFirst } = await call<DrainNodeResponse>((done) => client.drain(request, done));
-  if (!replacesFirst)
-    warn('no pod waited for its replacement, because fast-failover is off or the server is of 0.4.0 or earlier');
+  const { left, warnings, replacesFirst } = await client.drain(request);
+  if (!replacesFirst) warn('no pod waited for its replacement, because fast-failover is off');
   for (const warning of warnings) warn(warning);
   if (left.length > 0) throw new Error(`pods are left on ${node} after ${seconds} s: ${left.join(', ')}`);
-  const volumes = await volumesOn(client, node).catch(unlessUnimplemented([]));
+  const volumes = await volumesOn(client, node);
   return volumes.length === 0 ? '' : describeVolumes(volumes);
 }

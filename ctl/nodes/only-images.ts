@@ -1,10 +1,8 @@
 // Nodes copy an imported image from a running node, so an image that only one node has is lost with it.
-import { Metadata } from '@grpc/grpc-js';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
-import { ImagesClient, type ImagesResponse, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
-import { call } from '../client/call.ts';
+import { ImagesService, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
-import { messageOf } from '../client/errors.ts';
 
 const timeoutMs = 5000;
 const parallelReads = 8;
@@ -20,15 +18,13 @@ export async function findOnlyImages(
   node: string,
   others: readonly string[],
 ): Promise<OnlyImages> {
-  const client = connect(flags, ImagesClient);
+  using client = connect(flags, ImagesService);
   const notChecked: { what: string; reason: string }[] = [];
   const imagesOn = async (name: string): Promise<NodeImage[]> => {
-    const deadline = Date.now() + timeoutMs;
     try {
-      return (await call<ImagesResponse>((done) => client.list({ node: name }, new Metadata(), { deadline }, done)))
-        .images;
+      return (await client.list({ node: name }, { timeoutMs })).images;
     } catch (error) {
-      notChecked.push({ what: `the images of node ${name}`, reason: messageOf(error) });
+      notChecked.push({ what: `the images of node ${name}`, reason: errorMessage(error) });
       return [];
     }
   };
@@ -40,6 +36,5 @@ export async function findOnlyImages(
   };
   const turns = new KeyedSemaphore(parallelReads);
   await Promise.all(others.map((other) => turns.run('', undefined, () => dropCopiesOn(other))));
-  client.close();
   return { names: only.map(({ name }) => name), notChecked };
 }

@@ -1,23 +1,16 @@
 // The ends of failed containers' logs, which nodes keep after the pods are gone.
-import { Metadata, status } from '@grpc/grpc-js';
+
 import { labelSelectorMatcher } from '../../daemon/apimachinery/label-selector.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { LabelSelector } from '../../daemon/apimachinery/types/meta-v1.ts';
-import type { ControlClient, KeptLog, KeptLogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
-import { hasCode } from '../client/errors.ts';
+import type { KeptLog, KeptLogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 
 const timeoutMs = 30_000;
 
 /** Newest first. `pod`: empty for all of the namespace. */
 export const readKeptLogs = (client: ControlClient, namespace: string, pod = ''): Promise<KeptLogsResponse> =>
-  call<KeptLogsResponse>((done) =>
-    client.keptLogs({ namespace, pod }, new Metadata(), { deadline: Date.now() + timeoutMs }, done),
-  ).catch((error: unknown) => {
-    // compat(0.4.0)
-    if (hasCode(error, status.UNIMPLEMENTED)) return { logs: [], warnings: [] };
-    throw error;
-  });
+  client.keptLogs({ namespace, pod }, { timeoutMs });
 
 /** Whether a log is of this workload's pods. A CronJob's Jobs may be gone too, and are known by their names. */
 export function isLogOf(workload: KubernetesObject, { pod, controller, labels }: KeptLog): boolean {

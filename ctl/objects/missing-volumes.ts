@@ -1,8 +1,8 @@
-import { status } from '@grpc/grpc-js';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { isMissing, type LocalPath, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import { describeOperation, operationOf, outcomesOf } from '../../daemon/volumes/operations/rules/operation.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { list } from './objects.ts';
 
@@ -38,7 +38,7 @@ const isLost = (volume: PersistentVolume): boolean => isMissing(volume) || opera
 /** The local-path volumes that their nodes do not find, or that are being recovered; none for a user who may not list volumes. */
 export async function missingVolumes(client: ControlClient): Promise<MissingVolume[]> {
   const volumes = await list<PersistentVolume>(client, { resource: 'persistentvolumes' }).catch((error) => {
-    if (error.code === status.PERMISSION_DENIED) return [];
+    if (hasStatus(error, grpcStatus.permissionDenied)) return [];
     throw error;
   });
   return volumes.filter(isLost).map((volume) => ({

@@ -1,20 +1,15 @@
 // Reads and writes Kubernetes objects through the control API, with the caller's rights. Errors have gRPC's codes.
 
-import { status } from '@grpc/grpc-js';
 import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { type KubernetesObject, type ObjectList, withItemTypes } from '../../daemon/apimachinery/resource.ts';
 import {
-  type ControlClient,
   type GetRequest,
   GetRequest_Format,
-  type GetResponse,
   type PatchRequest,
   type PatchResponse,
-  type WatchResponse,
-  type WriteResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
-import { hasCode, isNotFound } from '../client/errors.ts';
+import { isNotFound } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
 /** The object that a command line names: `deployment/web` or `deployment web`, in a namespace (empty: default). */
@@ -62,22 +57,14 @@ export const wholeRequest = (change: Partial<GetRequest> & Pick<GetRequest, 'res
   ...change,
 });
 
-export function get<T>(
+export async function get<T>(
   client: ControlClient,
   what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
   parse: (text: string) => unknown = JSON.parse,
   signal?: AbortSignal,
 ): Promise<T> {
-  return new Promise<GetResponse>((resolve, reject) => {
-    signal?.throwIfAborted();
-    const cancel = (): void => pending.cancel();
-    signal?.addEventListener('abort', cancel);
-    const pending = client.get(wholeRequest(what), (error, value) => {
-      signal?.removeEventListener('abort', cancel);
-      if (error === null) resolve(value);
-      else reject(error);
-    });
-  }).then(({ body }) => parse(body.toString('utf8')) as T);
+  const { body } = await client.get(wholeRequest(what), { signal });
+  return parse(body.toString('utf8')) as T;
 }
 
 export const list = async <T extends KubernetesObject>(
@@ -95,15 +82,7 @@ export async function* watch<T>(
   client: ControlClient,
   what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
 ): AsyncIterable<WatchEvent<T>> {
-  const pending = client.watch(wholeRequest(what));
-  // Hanging up is an error of the call, which nobody waits for any more.
-  pending.on('error', () => {});
-  try {
-    for await (const { event } of pending as unknown as AsyncIterable<WatchResponse>)
-      yield JSON.parse(event.toString('utf8')) as WatchEvent<T>;
-  } finally {
-    pending.cancel();
-  }
+  for await (const { event } of client.watch(wholeRequest(what))) yield JSON.parse(event.toString('utf8'));
 }
 
 export function patch(
@@ -119,18 +98,13 @@ export function patch(
     type: change.type,
     patch: Buffer.from(stringifyExact(change.patch)),
   };
-  return call((done) => client.patch(whole, done));
+  return client.patch(whole);
 }
 
 /** Sends `object` to a path of the Kubernetes API, and returns it as stored. */
 export async function write<T>(client: ControlClient, method: 'POST' | 'PUT', path: string, object: T): Promise<T> {
   const request = { path, replace: method === 'PUT', body: Buffer.from(stringifyExact(object)) };
-  const { body } = await call<WriteResponse>((done) => client.write(request, done)).catch((error: unknown) => {
-    // compat(0.1.1)
-    throw hasCode(error, status.UNIMPLEMENTED)
-      ? new Error('the server runs an older balsad: upgrade it, or change the object with balsactl edit')
-      : error;
-  });
+  const { body } = await client.write(request);
   return parseExact(body.toString('utf8')) as T;
 }
 

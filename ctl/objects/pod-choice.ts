@@ -1,12 +1,12 @@
 // Chooses the pod and the container that `logs`, `exec`, `attach` and `port-forward` act on.
-import { status } from '@grpc/grpc-js';
+
 import { isPodReady } from '../../daemon/apimachinery/conditions.ts';
 import { type Labels, labelSelectorMatcher, matchLabels } from '../../daemon/apimachinery/label-selector.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../daemon/apimachinery/types/meta-v1.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { hasCode } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get, list, parseReference } from './objects.ts';
 
 /** Returns the name in `web-0` or `pod/web-0`, and undefined for an object of another resource. */
@@ -44,7 +44,7 @@ export async function choosePod(client: ControlClient, reference: string, namesp
 /** Returns undefined if the user may not read the pod, who may still be allowed to use pods/log or pods/exec. */
 export const podIfReadable = (client: ControlClient, namespace: string, name: string): Promise<Pod | undefined> =>
   get<Pod>(client, { resource: 'pods', namespace, name }).catch((error: unknown) => {
-    if (hasCode(error, status.PERMISSION_DENIED)) return undefined;
+    if (hasStatus(error, grpcStatus.permissionDenied)) return undefined;
     throw error;
   });
 

@@ -1,7 +1,8 @@
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { endsWithin, sleepUnlessAborted } from '../../daemon/lib/bounded-wait.ts';
-import type { ControlClient, LogsRequest, LogsResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { messageOf } from '../client/errors.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import type { LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { type Colour, colourNames, paint } from '../output/colours.ts';
 import { type ChoiceOptions, chooseRuns, type Run, startedContainers } from './log-choice.ts';
 import { list, noneFound, watch } from './objects.ts';
@@ -19,7 +20,7 @@ export async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<st
 }
 
 export async function* chunksOf(client: ControlClient, request: LogsRequest): AsyncGenerator<Buffer> {
-  for await (const { chunk } of client.logs(request) as unknown as AsyncIterable<LogsResponse>) yield chunk;
+  for await (const { chunk } of client.logs(request)) yield chunk;
 }
 
 function whyNoLog({ metadata: { name, namespace }, spec, status }: Pod, wanted: string): string {
@@ -103,7 +104,7 @@ export async function podsLogs(
         lines++;
       }
     } catch (error) {
-      output.error(`[${pod}/${container}]: ${messageOf(error)}\n`);
+      output.error(`[${pod}/${container}]: ${errorMessage(error)}\n`);
     }
   };
   const begin = (run: Run, change: Partial<LogsRequest> = {}): Promise<void> => {

@@ -1,5 +1,6 @@
 import type { Deployment, ReplicaSet } from '../../daemon/apimachinery/types/apps-v1.ts';
-import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get, list, type ObjectReference, patch } from './objects.ts';
 import { isCurrent, type Revision, revisionsOf, undoPatch, undoTarget } from './rollout.ts';
 

@@ -17,7 +17,7 @@ import { whyFilesAreMissing } from '../../daemon/volumes/backups/restic/missing-
 import { bytesToRestore } from '../../daemon/volumes/backups/restic/restore.ts';
 import { repositoryOfBackup, storedBackupOf } from '../../daemon/volumes/backups/restic/volume-repositories.ts';
 import { lastBackupOperationOf, lastBackupOperationsOf } from '../../daemon/volumes/backups/rules/last-backup.ts';
-import { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { VolumeOperation, VolumesService } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { connect } from '../client/connection.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize, tell } from '../output/output.ts';
@@ -120,8 +120,8 @@ async function bringUp(config: Config, plans: readonly VolumePlan[]): Promise<bo
   const operations = plans.flatMap(({ namespace, claim, operation }) =>
     operation ? VolumeOperation.create({ namespace, claim, id: operation.id, step: operation.step }) : [],
   );
-  const client = connect({ kubeconfig: join(config.dataDir, 'admin.kubeconfig') }, VolumesClient);
-  await followRestores(client, operations).finally(() => client.close());
+  using client = connect({ kubeconfig: join(config.dataDir, 'admin.kubeconfig') }, VolumesService);
+  await followRestores(client, operations);
   return true;
 }
 

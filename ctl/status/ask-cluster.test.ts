@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
 import { judgeCluster } from '../../daemon/health/judge.ts';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { askCluster, withDetails } from './ask-cluster.ts';
 
@@ -14,12 +14,12 @@ t.test('a server or an agent that does not answer is not ready, nor are its pods
     clientUrls: [],
   }));
   const client = {
-    status: (_request, done) => done(null, { nodes, members, components: [{}], podsReady: 12 }),
-    raw({ path }) {
-      const response = new PassThrough();
-      if (path.includes('well')) response.end('ok');
+    status: async () => ({ nodes, members, components: [{}], podsReady: 12 }),
+    raw({ path }, { signal }) {
+      const response = new PassThrough({ objectMode: true, signal });
+      if (path.includes('well')) response.end({ chunk: Buffer.from('ok') });
       if (path.includes('refused')) response.destroy(new Error('no tunnel'));
-      return Object.assign(response, { cancel: () => response.destroy(new Error('cancelled')) });
+      return response;
     },
   };
 
@@ -32,17 +32,16 @@ t.test('a server or an agent that does not answer is not ready, nor are its pods
 });
 
 t.test('a quorum that is lost between the status and its details gives a new status', async (t) => {
-  const read = (code: status) => {
+  const read = (code: number) => {
     const replies = [{ apiError: '' }, { apiError: 'the store has no leader' }];
     return withDetails(
       async () => replies.shift(),
-      ({ apiError }) =>
-        apiError ? Promise.resolve({ volumes: [] }) : Promise.reject(Object.assign(new Error('no'), { code })),
+      ({ apiError }) => (apiError ? Promise.resolve({ volumes: [] }) : Promise.reject(new GrpcError(code, 'no'))),
     );
   };
 
-  t.strictSame(await read(status.DEADLINE_EXCEEDED), { apiError: 'the store has no leader', volumes: [] });
-  await t.rejects(read(status.INTERNAL), { code: status.INTERNAL });
+  t.strictSame(await read(grpcStatus.deadlineExceeded), { apiError: 'the store has no leader', volumes: [] });
+  await t.rejects(read(grpcStatus.internal), { status: grpcStatus.internal });
 });
 
 t.test("a node's fault counts although a server of 0.2.0 sends only its reason", async (t) => {
@@ -51,8 +50,7 @@ t.test("a node's fault counts although a server of 0.2.0 sends only its reason",
     { name: 'b', ready: true },
   ];
   const client = {
-    status: (_: object, done: (error: null, reply: StatusResponse) => void) =>
-      done(null, StatusResponse.create({ nodes })),
+    status: async () => StatusResponse.create({ nodes }),
   };
   const { problems } = judgeCluster({ now: 0, ...(await askCluster(client as never, {} as never)) }, undefined);
   t.strictSame(

@@ -1,13 +1,13 @@
 // A Node looks well for some seconds after its machine has died, so `balsactl status` asks the nodes themselves.
 
-import { finished } from 'node:stream/promises';
 import { noAnswer } from '../../daemon/health/rules/nodes.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
 import { nodeLossCondition } from '../../daemon/node-loss/rules/node-loss.ts';
-import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../client/call.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { isOutage } from '../client/outage.ts';
+import { rawStart } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import { askMembers } from '../cluster/member-status.ts';
 
 const answerTimeoutMs = 5000;
@@ -17,13 +17,13 @@ const maxNodesAsked = 50;
 type KubeletAnswer = 'healthy' | 'error' | 'silence';
 
 async function askKubelet(client: ControlClient, node: string): Promise<KubeletAnswer> {
-  const response = client.raw({ path: `/api/v1/nodes/${node}/proxy/healthz` });
-  const ended = finished(response.resume()).then(
+  const over = new AbortController();
+  const ended = rawStart(client, `/api/v1/nodes/${node}/proxy/healthz`, 4096, over.signal).then(
     (): KubeletAnswer => 'healthy',
     (): KubeletAnswer => 'error',
   );
   const answer = await within(answerTimeoutMs, ended);
-  response.cancel();
+  over.abort();
   return answer ?? 'silence';
 }
 
@@ -45,7 +45,7 @@ export async function askCluster(
   client: ControlClient,
   flags: ConnectionFlags,
 ): Promise<{ reply: StatusResponse; answers: ReadonlyMap<bigint, StatusResponse> }> {
-  const reply = await call<StatusResponse>((done) => client.status({}, done));
+  const reply = await client.status({});
   // compat(0.2.0): A server of that release sends only `reason`.
   for (const { ready, reason, problems } of reply.nodes)
     if (problems.length === 0 && (!ready || reason))

@@ -4,8 +4,10 @@ import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { subjectText } from '../../daemon/health/problem.ts';
 import { endsWithin } from '../../daemon/lib/bounded-wait.ts';
-import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { isNotFound, messageOf } from '../client/errors.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { isNotFound } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get } from '../objects/objects.ts';
 import { oneLine } from '../output/terminal.ts';
 import type { Explanation, ObjectName } from '../why/index.ts';
@@ -69,7 +71,7 @@ export async function findCauses(
       if (isLate)
         notExplained.push({ kind, namespace, name, reason: `status waits only ${timeoutMs / 1000} s for causes` });
     } catch (error) {
-      if (!isNotFound(error)) notExplained.push({ kind, namespace, name, reason: messageOf(error) });
+      if (!isNotFound(error)) notExplained.push({ kind, namespace, name, reason: errorMessage(error) });
     }
   }
   return { causes: [...causes.values()], notExplained };

@@ -1,5 +1,5 @@
 // Finds and prints the problems of `balsactl status`, which decide its exit code.
-import { status } from '@grpc/grpc-js';
+
 import { formatTime } from '../../daemon/apimachinery/time.ts';
 import { fails } from '../../daemon/health/finding.ts';
 import {
@@ -11,8 +11,10 @@ import {
 } from '../../daemon/health/judge.ts';
 import { lostNodeKind, nextText, type Problem, subjectText } from '../../daemon/health/problem.ts';
 import type { ServerFacts } from '../../daemon/health/rule.ts';
-import type { ControlClient, Silence } from '../../proto/generated/balsa/control/v1/control.ts';
-import { hasCode, isNotFound } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import type { Silence } from '../../proto/generated/balsa/control/v1/control.ts';
+import { isNotFound } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import { list } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
 import { oneLine } from '../output/terminal.ts';
@@ -23,7 +25,7 @@ const listWith =
     list(client, { resource: group ? `${resource}.${group}` : resource, allNamespaces: true, fieldSelector }).then(
       (objects) => objects.map(keep),
       (error: unknown) => {
-        if (hasCode(error, status.PERMISSION_DENIED)) return undefined;
+        if (hasStatus(error, grpcStatus.permissionDenied)) return undefined;
         if (isNotFound(error)) return [];
         throw error;
       },

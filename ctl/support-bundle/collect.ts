@@ -2,12 +2,12 @@
 
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Event, Namespace, Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import { reportOf, runBalsactl } from '../../daemon/node/support/report.ts';
 import { type NodeReport, NodeReportRequest } from '../../proto/generated/balsa/control/v1/support.ts';
 import { type ConnectionFlags, connect, kubeconfigOf } from '../client/connection.ts';
 import { credentialsOf, knownTokens } from '../client/credentials/user-credentials.ts';
-import { messageOf } from '../client/errors.ts';
 import type { FoundKubeconfig } from '../client/find-kubeconfig.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { type ApiReader, addClusterSecrets, listAll, printNodeVersions, readEvents } from './cluster-objects.ts';
@@ -46,7 +46,7 @@ async function attempt<T>(collected: Collected, part: string, read: () => Promis
   try {
     return await read();
   } catch (error) {
-    collected.missing.push({ part, reason: messageOf(error) });
+    collected.missing.push({ part, reason: errorMessage(error) });
     return undefined;
   }
 }
@@ -111,7 +111,7 @@ async function askNodes(
   const slots = new KeyedSemaphore(parallelNodes);
   const end = performance.now() + maxTimeouts * timeoutSeconds * 1000;
   let refusal: unknown;
-  const ask = async (through: readonly Server[], node: string): Promise<void> => {
+  const ask = async (through: Server, node: string): Promise<void> => {
     if (refusal !== undefined) return;
     try {
       if (performance.now() > end) throw new Error(`it was not asked within ${maxTimeouts} times --timeout`);
@@ -121,14 +121,14 @@ async function askNodes(
       if (exitCodeOf(error) === exitCodes.forbidden) refusal = error;
       else
         collected.missing.push({
-          part: `nodes/${node || (through[0]?.flags.server ?? 'server')}`,
-          reason: messageOf(error),
+          part: `nodes/${node || (through.flags.server ?? 'server')}`,
+          reason: errorMessage(error),
         });
     }
   };
   // While an external etcd is down, nobody knows the servers' names.
-  if (names.length === 0) await Promise.all(servers.map((server) => ask([server], '')));
-  await Promise.all(names.map((node) => slots.run('', undefined, () => ask(servers, node))));
+  if (names.length === 0) await Promise.all(servers.map((server) => ask(server, '')));
+  await Promise.all(names.map((node) => slots.run('', undefined, () => ask(servers[0]!, node))));
   if (refusal !== undefined) throw refusal;
 }
 
@@ -142,7 +142,7 @@ async function collectFromCluster(
   const first = servers[0]!;
   const members = first.status.members.map(({ name }) => name).filter((name) => name !== '');
   const commands = runCommands(collected, first, timeoutMs);
-  const client = connect(first.flags);
+  using client = connect(first.flags);
   let nodes: Node[] = [];
   try {
     if (first.status.apiError === '') nodes = await readObjects(collected, { client, timeoutMs }, members);
@@ -151,7 +151,6 @@ async function collectFromCluster(
     const inTurn = [...nodes.filter(isNodeReady), ...nodes].map(({ metadata }) => metadata.name ?? '');
     await askNodes(collected, servers, [...new Set([...members, ...inTurn])], options);
   } finally {
-    client.close();
     await commands;
   }
 }
@@ -190,7 +189,7 @@ export async function collect(flags: ConnectionFlags, options: CollectOptions): 
     await collectFromCluster(collected, flags, options);
   } catch (error) {
     failure = error;
-    collected.missing.push({ part: 'the cluster and its other nodes', reason: messageOf(error) });
+    collected.missing.push({ part: 'the cluster and its other nodes', reason: errorMessage(error) });
   }
   const mayRead = process.getuid?.() === 0;
   if (mayRead || collected.missing.length > 0)

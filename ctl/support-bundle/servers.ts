@@ -1,13 +1,12 @@
 // Finds the servers to ask, and asks them for the nodes' reports.
-import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
+
 import { bracketHost, hostOf } from '../../daemon/lib/host-port.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import {
   type NodeReport,
   type NodeReportRequest,
-  SupportClient,
+  SupportService,
 } from '../../proto/generated/balsa/control/v1/support.ts';
-import { call } from '../client/call.ts';
 import { atHost, type ConnectionFlags, connect, directApiServers } from '../client/connection.ts';
 
 export interface Server {
@@ -19,16 +18,8 @@ export interface Server {
 const forwardingMs = 2000;
 
 async function askStatus(flags: ConnectionFlags, timeoutMs: number): Promise<Server> {
-  const client = connect(flags);
-  try {
-    const options = { deadline: Date.now() + timeoutMs };
-    const reply = await call<StatusResponse>((done) =>
-      client.status({ withoutWorkloads: true }, new Metadata(), options, done),
-    );
-    return { flags, status: reply };
-  } finally {
-    client.close();
-  }
+  using client = connect(flags);
+  return { flags, status: await client.status({ withoutWorkloads: true }, { timeoutMs }) };
 }
 
 /**
@@ -44,19 +35,7 @@ export async function findServers(flags: ConnectionFlags, timeoutMs: number): Pr
   return servers.sort((a, b) => Number(a.status.apiError !== '') - Number(b.status.apiError !== ''));
 }
 
-/** Asks the first of `servers` whose release can pass the request on. */
-export async function askForReport(servers: readonly Server[], request: NodeReportRequest): Promise<NodeReport> {
-  for (const { flags } of servers) {
-    const client = connect(flags, SupportClient);
-    try {
-      const options = { deadline: Date.now() + request.timeoutSeconds * 1000 + forwardingMs };
-      return await call<NodeReport>((done) => client.collect(request, new Metadata(), options, done));
-    } catch (error) {
-      // compat(0.2.0)
-      if ((error as ServiceError).code !== status.UNIMPLEMENTED) throw error;
-    } finally {
-      client.close();
-    }
-  }
-  throw new Error('no server that was reached has a release with balsactl support-bundle');
+export async function askForReport({ flags }: Server, request: NodeReportRequest): Promise<NodeReport> {
+  using client = connect(flags, SupportService);
+  return await client.collect(request, { timeoutMs: request.timeoutSeconds * 1000 + forwardingMs });
 }

@@ -1,7 +1,8 @@
 import type { RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
 import type { KubernetesObject, ObjectList, Resource } from '../../daemon/apimachinery/resource.ts';
 import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
-import { messageOf } from '../client/errors.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { type GetText, historyPages, NoHistoryError } from '../history/pages.ts';
 
 export interface Revision<T> extends Omit<RecordedChange, 'object'> {
@@ -11,10 +12,6 @@ export interface Revision<T> extends Omit<RecordedChange, 'object'> {
 
 /** An object that changes all the time is not read further back than this. */
 const maxPages = 25;
-
-/** gRPC's codes, as the control API passes the API's refusals on. */
-const [invalidArgument, notFound, permissionDenied] = [3, 5, 7];
-const codeOf = (error: unknown): unknown => (error as { code?: unknown }).code;
 
 /** Reads one namespace for a trace. What the caller may not read, or the server does not keep, becomes a note. */
 export class Source {
@@ -36,7 +33,7 @@ export class Source {
   /** Undefined if it is gone or forbidden. */
   find<T extends KubernetesObject>(resource: Resource<T>, name: string): Promise<T | undefined> {
     return this.get(resource, name).catch((error: unknown) =>
-      codeOf(error) === notFound ? undefined : this.#ifForbidden(error, resource),
+      hasStatus(error, grpcStatus.notFound) ? undefined : this.#ifForbidden(error, resource),
     );
   }
 
@@ -75,14 +72,15 @@ export class Source {
         if (start !== -1 || ++pages === maxPages) break;
       }
     } catch (error) {
-      if (error instanceof NoHistoryError || codeOf(error) === invalidArgument) this.notes.add(messageOf(error));
+      if (error instanceof NoHistoryError || hasStatus(error, grpcStatus.invalidArgument))
+        this.notes.add(errorMessage(error));
       else this.#ifForbidden(error, resource);
     }
     return revisions;
   }
 
   #ifForbidden(error: unknown, { resource }: Pick<Resource, 'resource'>): undefined {
-    if (codeOf(error) !== permissionDenied) throw error;
+    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
     this.notes.add(`you may not read ${resource}, so their steps are missing`);
     return undefined;
   }

@@ -1,8 +1,8 @@
 // The cluster IP and the node ports of a Service, which another Service may have taken since.
-import { status } from '@grpc/grpc-js';
+
 import { copyJson } from '../../daemon/apimachinery/json-value.ts';
 import type { Service, ServiceSpec } from '../../daemon/apimachinery/types/core-v1.ts';
-import { hasCode } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type { ApiObject, UndoApi } from './api.ts';
 
 export interface Allocation {
@@ -60,7 +60,7 @@ export async function refusedAllocations(
   const refused: Allocation[] = [];
   for (const allocation of all)
     await tryWithout(all.filter((other) => other !== allocation)).catch((error: unknown) => {
-      if (!hasCode(error, status.INVALID_ARGUMENT)) throw error;
+      if (!hasStatus(error, grpcStatus.invalidArgument)) throw error;
       refused.push(allocation);
     });
   return refused;

@@ -1,13 +1,12 @@
-import { status } from '@grpc/grpc-js';
 import { undoManager } from '../../daemon/apimachinery/balsa/history.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { APIResource, APIResourceList, ObjectMeta } from '../../daemon/apimachinery/types/meta-v1.ts';
 import { collectionPath, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type { ListTrashResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { hasCode } from '../client/errors.ts';
 import { isOutage } from '../client/outage.ts';
 import { rawText } from '../client/raw.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { GetText } from '../history/pages.ts';
 import { parseIfFound, write } from '../objects/objects.ts';
 
@@ -37,8 +36,8 @@ export interface UndoApi {
 
 /** The error is not about one object, so the next request would fail too. A timeout or a full quota may concern one object alone. */
 export const stopsUndo = (error: unknown): boolean =>
-  hasCode(error, status.UNAUTHENTICATED) ||
-  (isOutage(error) && !hasCode(error, status.DEADLINE_EXCEEDED, status.RESOURCE_EXHAUSTED));
+  hasStatus(error, grpcStatus.unauthenticated) ||
+  (isOutage(error) && !hasStatus(error, grpcStatus.deadlineExceeded, grpcStatus.resourceExhausted));
 
 export const undoApi = (client: ControlClient, backups?: UndoBackups): UndoApi => ({
   backups,
@@ -56,7 +55,7 @@ export const read = <T = ApiObject>(api: UndoApi, path: string): Promise<T | und
 
 export const readIfAllowed = <T = ApiObject>(api: UndoApi, path: string): Promise<T | undefined | 'forbidden'> =>
   read<T>(api, path).catch((error: unknown) => {
-    if (hasCode(error, status.PERMISSION_DENIED)) return 'forbidden' as const;
+    if (hasStatus(error, grpcStatus.permissionDenied)) return 'forbidden' as const;
     throw error;
   });
 

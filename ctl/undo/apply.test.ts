@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { applyUndo } from './apply.ts';
 
 const objectOf = (kind: string, name: string, fields = {}) => ({
@@ -9,7 +9,6 @@ const objectOf = (kind: string, name: string, fields = {}) => ({
   ...fields,
 });
 const stepFor = (old, more = {}) => ({ subject: { path: old.metadata.name, name: old.metadata.name }, old, ...more });
-const refusal = (code: status, details: string) => Object.assign(new Error(details), { code, details });
 
 /** Applies the steps to a cluster that has the objects `now`, and answers writes with `refusals` by name. */
 async function undo(steps: object[], now: object[] = [], refusals = {}) {
@@ -17,7 +16,7 @@ async function undo(steps: object[], now: object[] = [], refusals = {}) {
   const api = {
     async get(path: string) {
       const found = now.find(({ metadata }) => metadata.name === path);
-      return found ? JSON.stringify(found) : Promise.reject(refusal(status.NOT_FOUND, 'not found'));
+      return found ? JSON.stringify(found) : Promise.reject(new GrpcError(grpcStatus.notFound, 'not found'));
     },
     async write(path: string, object: object) {
       if (refusals[path]) throw refusals[path];
@@ -64,7 +63,7 @@ t.test('no workload is restored after its claim has failed to get its volume or 
   const backup = { id: 'backup', origin: 'earlier namespace' };
   const claim = stepFor(objectOf('PersistentVolumeClaim', 'data', { spec: {} }), { backup });
   const steps = [reservation, claim, stepFor(objectOf('StatefulSet', 'db'))];
-  const denied = refusal(status.PERMISSION_DENIED, 'denied');
+  const denied = new GrpcError(grpcStatus.permissionDenied, 'denied');
   t.same((await undo(steps, [present])).written, ['disk', 'data', 'db']);
   t.same((await undo(steps, [volume({ name: 'other' })])).written, [], 'another claim has taken the volume');
   for (const name of ['backup', 'data'])
@@ -73,13 +72,13 @@ t.test('no workload is restored after its claim has failed to get its volume or 
 
 t.test('an outage ends the undo, and an endless conflict only its step', async (t) => {
   const steps = ['first', 'second'].map((name) => stepFor(objectOf('ConfigMap', name)));
-  await t.rejects(undo(steps, [], { first: refusal(status.UNAVAILABLE, 'no server') }), /no server/);
-  const first = refusal(status.ABORTED, 'conflict');
+  await t.rejects(undo(steps, [], { first: new GrpcError(grpcStatus.unavailable, 'no server') }), /no server/);
+  const first = new GrpcError(grpcStatus.aborted, 'conflict');
   t.same(await undo(steps, [], { first }), { written: ['second'], errors: ['conflict'] });
 });
 
 t.test('a timeout or a full quota fails only its own step', async (t) => {
   const steps = ['first', 'second'].map((name) => stepFor(objectOf('ConfigMap', name)));
-  for (const code of [status.DEADLINE_EXCEEDED, status.RESOURCE_EXHAUSTED])
-    t.same((await undo(steps, [], { first: refusal(code, 'refused') })).written, ['second'], status[code]);
+  for (const code of [grpcStatus.deadlineExceeded, grpcStatus.resourceExhausted])
+    t.same((await undo(steps, [], { first: new GrpcError(code, 'refused') })).written, ['second'], String(code));
 });

@@ -1,5 +1,5 @@
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
-import { messageOf } from '../client/errors.ts';
 import { groupKind, read, resourcesOf, stopsUndo, type UndoApi } from './api.ts';
 import { valueAt } from './cluster-fields.ts';
 import { planContents } from './contents.ts';
@@ -21,7 +21,7 @@ export interface UndoResult {
 
 function failure({ subject }: Step, error: unknown): UndoResult {
   if (stopsUndo(error)) throw error;
-  return { object: subject.name, outcome: 'failed', notes: [], error: messageOf(error) };
+  return { object: subject.name, outcome: 'failed', notes: [], error: errorMessage(error) };
 }
 
 /** Gives an object the owners that were restored after it. */

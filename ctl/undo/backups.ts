@@ -1,9 +1,11 @@
 // The last files of a deleted claim's volume, in the trash or in a backup. A claim that names them as its data source has
 // them before its first pod starts.
-import { credentials, status } from '@grpc/grpc-js';
+
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import {
   consistentAlternativeTo,
   groupRestoreCommand,
@@ -15,15 +17,12 @@ import {
   backupSource,
   sourceBackupAnnotation,
 } from '../../daemon/volumes/operations/rules/operation.ts';
-import {
-  BackupsClient,
-  type ListBackupsResponse,
-  type VolumeBackup,
-} from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
-import { hasCode, isNotFound, messageOf } from '../client/errors.ts';
+import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { BackupsService } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { VolumeOperation, VolumesService } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { clientBeside } from '../client/connection.ts';
+import { isNotFound } from '../client/errors.ts';
+import type { ControlClient, VolumesClient } from '../client/services.ts';
 import { get } from '../objects/objects.ts';
 import { ageOf, newestOwn, shortIdOf } from '../volumes/backups.ts';
 import { describeStep, readOperation } from '../volumes/follow.ts';
@@ -41,7 +40,7 @@ function shared<T>(list: Listing<T>): Listing<T> {
     const listing = listings.get(namespace) ?? list(namespace, '').finally(() => listings.delete(namespace));
     listings.set(namespace, listing);
     return listing.catch((error: unknown) =>
-      hasCode(error, status.PERMISSION_DENIED) ? list(namespace, claim) : Promise.reject(error),
+      hasStatus(error, grpcStatus.permissionDenied) ? list(namespace, claim) : Promise.reject(error),
     );
   };
 }
@@ -65,12 +64,10 @@ async function untilFilled(control: ControlClient, volumes: VolumesClient, { nam
 }
 
 export function undoBackups(control: ControlClient): UndoBackups {
-  // The channel has its own credentials, and closes with `control`.
-  const client = new BackupsClient('', credentials.createSsl(), { channelOverride: control.getChannel() });
-  const volumes = new VolumesClient('', credentials.createSsl(), { channelOverride: control.getChannel() });
+  const client = clientBeside(control, BackupsService);
+  const volumes = clientBeside(control, VolumesService);
   const list = shared(
-    async (namespace, claim) =>
-      (await call<ListBackupsResponse>((done) => client.list({ namespace, claim, ifConfigured: true }, done))).backups,
+    async (namespace, claim) => (await client.list({ namespace, claim, ifConfigured: true })).backups,
   );
   return {
     trash: shared((namespace, claim) => trashOf(client, namespace, claim)),
@@ -90,15 +87,14 @@ export function undoBackups(control: ControlClient): UndoBackups {
     },
     list(namespace, claim) {
       return list(namespace, claim).catch((error: unknown) => {
-        // compat(0.2.0)
-        if (hasCode(error, status.UNIMPLEMENTED, status.PERMISSION_DENIED)) return [];
+        if (hasStatus(error, grpcStatus.permissionDenied)) return [];
         throw new Error(
-          `cannot list the backups: ${messageOf(error)}. To go on with empty volumes: balsactl undo with --no-backup`,
+          `cannot list the backups: ${errorMessage(error)}. To go on with empty volumes: balsactl undo with --no-backup`,
         );
       });
     },
     async grant({ namespace, id }) {
-      await call((done) => client.grant({ namespace, backup: id }, done));
+      await client.grant({ namespace, backup: id });
     },
   };
 }

@@ -1,6 +1,6 @@
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
 import { boundByController, selectedNode } from '../../daemon/apimachinery/volume-match.ts';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import {
   backupNamedBy,
   backupSource,
@@ -19,7 +19,7 @@ function planFor(source: object | undefined, backups: object[], inTrash = {}) {
     spec: { volumeName: 'pvc-1', ...(source && { dataSource: source, dataSourceRef: source }) },
   };
   const api = {
-    get: () => Promise.reject({ code: status.NOT_FOUND }),
+    get: () => Promise.reject(new GrpcError(grpcStatus.notFound, '')),
     backups: { list: async () => backups, trash: async () => inTrash },
   };
   return planClaim(api, claim, claim);
@@ -83,7 +83,7 @@ t.test("a claim takes no volume that is another's, is being deleted, or cannot b
   for (const [get, cause] of [
     [volume('Retain', 'other'), /belongs to the claim shop\/other/],
     [volume('Delete'), /is being deleted/],
-    [() => Promise.reject({ code: status.PERMISSION_DENIED }), /is not readable with your rights/],
+    [() => Promise.reject(new GrpcError(grpcStatus.permissionDenied, '')), /is not readable with your rights/],
   ] as const) {
     const { object, steps, notes } = await planWith(get);
     t.same([object.spec, steps], [{}, []]);
@@ -100,7 +100,7 @@ t.test("a claim takes no volume that is another's, is being deleted, or cannot b
 t.test("what a user writes into a claim does not get it an earlier namespace's backup", async (t) => {
   const backup = { ...backupOf('0123abcd99'), origin: 'earlier namespace' };
   const api = {
-    get: () => Promise.reject({ code: status.NOT_FOUND }),
+    get: () => Promise.reject(new GrpcError(grpcStatus.notFound, '')),
     backups: { list: async () => [backup], trash: async () => ({}) },
   };
   const backupFor = async (volumeName: string, phase: string, more = {}, uid = '2') => {

@@ -1,12 +1,12 @@
 // Finds a deleted claim's volume, so that the claim comes back with its data if that still exists.
-import { status } from '@grpc/grpc-js';
+
 import { copyJson } from '../../daemon/apimachinery/json-value.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
 import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { backupNamedBy } from '../../daemon/volumes/operations/rules/operation.ts';
 import { isTrashId } from '../../daemon/volumes/trash/rules/trash.ts';
-import { hasCode } from '../client/errors.ts';
 import { type ApiObject, groupKind, readIfAllowed, type Subject, subjectOf, type UndoApi } from './api.ts';
 import { describeBackup, groupNotesOn, lastBackupOf, setSourceBackup, trashedFilesOf } from './backups.ts';
 import type { Candidate } from './plan-object.ts';
@@ -39,12 +39,12 @@ async function reserve(api: UndoApi, subject: Subject, volume: PersistentVolume)
   try {
     await api.write(subject.path, wanted, true);
   } catch (error) {
-    if (hasCode(error, status.PERMISSION_DENIED))
+    if (hasStatus(error, grpcStatus.permissionDenied))
       return {
         steps: [],
         notes: [`stays Pending until an administrator removes spec.claimRef.uid from ${subject.name}`],
       };
-    if (!hasCode(error, status.ABORTED)) throw error;
+    if (!hasStatus(error, grpcStatus.aborted)) throw error;
   }
   return { steps: [{ subject, old: wanted, present: volume, wanted, isReservation: true }], notes };
 }

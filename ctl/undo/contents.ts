@@ -1,7 +1,8 @@
 // Plans the return of what was deleted with a namespace or a CRD.
+
 import type { DeletedContents, DeletedObject } from '../../daemon/apimachinery/balsa/history.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
-import { messageOf } from '../client/errors.ts';
 import { formatLocalTime } from '../history/times.ts';
 import { type ApiObject, crdKind, groupKind, read, type Subject, stopsUndo, subjectOf, type UndoApi } from './api.ts';
 import { hasFinished } from './caveats.ts';
@@ -119,7 +120,7 @@ async function readCandidate(
     return `${subject.name}: stays deleted, because its own deletion had begun. To restore it: balsactl undo ${subject.target}`;
   } catch (error) {
     if (stopsUndo(error)) throw error;
-    return error instanceof NoEarlierStateError ? undefined : `${subject.name}: stays deleted: ${messageOf(error)}`;
+    return error instanceof NoEarlierStateError ? undefined : `${subject.name}: stays deleted: ${errorMessage(error)}`;
   }
 }
 

@@ -1,7 +1,7 @@
-import { status } from '@grpc/grpc-js';
 import { isApiError } from '../../daemon/apimachinery/api-error.ts';
 import type { RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
-import { hasCode, messageOf } from '../client/errors.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { objectPath } from '../history/object-path.ts';
 import type { Moment } from '../history/times.ts';
 import type { ObjectReference } from '../objects/objects.ts';
@@ -64,9 +64,13 @@ const immutableText = /immutable|Forbidden: |(may not|cannot) change/;
 
 async function wayOut(api: UndoApi, { subject, earlier, present }: Candidate, error: unknown): Promise<string> {
   const { namespace } = earlier.object.metadata;
-  if (hasCode(error, status.NOT_FOUND) && namespace && !(await readIfAllowed(api, `/api/v1/namespaces/${namespace}`)))
+  if (
+    hasStatus(error, grpcStatus.notFound) &&
+    namespace &&
+    !(await readIfAllowed(api, `/api/v1/namespaces/${namespace}`))
+  )
     return `. Create the namespace, or restore all of it: balsactl undo namespace/${namespace}`;
-  const isImmutable = hasCode(error, status.INVALID_ARGUMENT) && immutableText.test(messageOf(error));
+  const isImmutable = hasStatus(error, grpcStatus.invalidArgument) && immutableText.test(errorMessage(error));
   // Deleting these would delete data.
   const holdsData = hasContents(earlier.object) || groupKind(earlier.object).startsWith('PersistentVolume');
   return present !== undefined && isImmutable && !holdsData && !deletesClaims(present, 'whenDeleted')
@@ -81,8 +85,8 @@ async function planNamed(api: UndoApi, candidate: Candidate): Promise<Steps> {
   const own = steps.at(-1);
   if (own === undefined) return { steps, notes };
   const tried = await writeStep(api, own, true).catch(async (error: unknown) => {
-    if (stopsUndo(error) || hasCode(error, status.PERMISSION_DENIED)) throw error;
-    throw new Error(`${name} cannot be restored: ${messageOf(error)}${await wayOut(api, candidate, error)}`);
+    if (stopsUndo(error) || hasStatus(error, grpcStatus.permissionDenied)) throw error;
+    throw new Error(`${name} cannot be restored: ${errorMessage(error)}${await wayOut(api, candidate, error)}`);
   });
   return {
     steps,

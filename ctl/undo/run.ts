@@ -1,5 +1,5 @@
 import { confirm } from '../../daemon/lib/confirm.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatDiff, heading } from '../history/format.ts';
 import type { Moment } from '../history/times.ts';

@@ -1,8 +1,7 @@
-import { status } from '@grpc/grpc-js';
 import { copyJson, equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { PersistentVolume, Service } from '../../daemon/apimachinery/types/core-v1.ts';
 import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
-import { hasCode } from '../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { refusedAllocations } from './allocations.ts';
 import { type ApiObject, groupKind, read, type UndoApi } from './api.ts';
 import { refusalOf } from './caveats.ts';
@@ -38,7 +37,7 @@ async function send(
       if (altered.length > 0) notes.push(`the server's admission or schema changes ${altered.join(', ')}`);
       return { stored, notes };
     } catch (error) {
-      if (groupKind(sent) !== 'Service' || !hasCode(error, status.INVALID_ARGUMENT)) throw error;
+      if (groupKind(sent) !== 'Service' || !hasStatus(error, grpcStatus.invalidArgument)) throw error;
       const refused = await refusedAllocations(api, subject.path, sent as Service, present as Service | undefined);
       if (refused.length === 0) throw error;
       for (const { name, drop } of refused) {
@@ -78,7 +77,7 @@ export async function writeStep(api: UndoApi, step: Step, isDryRun = false): Pro
     try {
       return { ...(await send(api, step, wanted, isDryRun)), lacksOwners: missing.length > 0 };
     } catch (error) {
-      if (!hasCode(error, status.ABORTED) || attempt === maxAttempts) throw error;
+      if (!hasStatus(error, grpcStatus.aborted) || attempt === maxAttempts) throw error;
     }
   }
 }

@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
-import { type ServiceError, status } from '@grpc/grpc-js';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { retry } from '../../daemon/lib/retry.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import {
   UpgradeStep_Action as Action,
   NodeRelease,
   UpgradeStep,
 } from '../../proto/generated/balsa/control/v1/upgrades.ts';
-import { messageOf } from '../client/errors.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { showProgress } from '../output/progress.ts';
 import type { Archive } from './archive-file.ts';
@@ -41,10 +41,7 @@ export async function describeNode({ send }: UpgradeContext, node: string): Prom
     return await send(UpgradeStep.create({ node }));
   } catch (error) {
     if (exitCodeOf(error) === exitCodes.forbidden) throw error;
-    // compat(0.1.1)
-    if ((error as ServiceError).code === status.UNIMPLEMENTED)
-      throw new Error('this server is too old for balsactl upgrade: run install.sh on each node this time');
-    return NodeRelease.create({ problems: [messageOf(error)] });
+    return NodeRelease.create({ problems: [errorMessage(error)] });
   }
 }
 
@@ -53,9 +50,9 @@ async function take({ send, sleep }: UpgradeContext, step: Partial<UpgradeStep>)
     intervalMs: pollIntervalMs,
     maxAttempts: maxRetries + 1,
     sleep,
-    isRetryable: (error) => (error as ServiceError).code === status.UNAVAILABLE,
+    isRetryable: (error) => hasStatus(error, grpcStatus.unavailable),
   }).catch((error: unknown) => {
-    throw new Error(`${step.node}: ${messageOf(error)}`);
+    throw new Error(`${step.node}: ${errorMessage(error)}`);
   });
 }
 
@@ -115,6 +112,6 @@ export async function followTrial(context: UpgradeContext, node: string, { sha25
     // Not retried: a confirmation must follow a fresh check.
     await context
       .send(UpgradeStep.create({ node, action: Action.CONFIRM, sha256 }))
-      .catch((error: unknown) => report(node, 'waiting', `cannot confirm the release: ${messageOf(error)}`));
+      .catch((error: unknown) => report(node, 'waiting', `cannot confirm the release: ${errorMessage(error)}`));
   }
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import {
   UpgradeStep_Action as Action,
@@ -69,7 +69,7 @@ class Cluster {
 }
 
 const upgraded = (...names: string[]) => names.flatMap((name) => [`${name} staged`, `${name} trying`, `${name} kept`]);
-const unavailable = { code: status.UNAVAILABLE, details: 'no answer' };
+const unavailable = new GrpcError(grpcStatus.unavailable, 'no answer');
 
 t.test('a snapshot, followers, the leader, agents; and nothing the second time', async (t) => {
   const cluster = new Cluster();
@@ -168,7 +168,7 @@ t.test('a server that fails later stops the upgrade, also at its end', async (t)
 t.test('after a lost answer or an interruption at any point, each node restarts once', async (t) => {
   const all = upgraded('s2', 's1', 'a');
   for (const event of all)
-    for (const failure of [unavailable, Object.assign(new Error('no credentials'), { code: status.UNAUTHENTICATED })]) {
+    for (const failure of [unavailable, new GrpcError(grpcStatus.unauthenticated, 'no credentials')]) {
       const cluster = new Cluster();
       cluster.afterStep = () => {
         if (!cluster.events.includes(event)) return;

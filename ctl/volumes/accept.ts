@@ -8,7 +8,8 @@ import {
 } from '../../daemon/volumes/directories/rules/volume.ts';
 import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import { isReplicated, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
-import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { type ConfirmFlags, checkLosses, confirmLosses, type Loss, permanent } from '../losses/report.ts';
 import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';

@@ -1,13 +1,8 @@
-import { type ServiceError, status } from '@grpc/grpc-js';
-import type {
-  BackedUpClaimsResponse,
-  BackupsClient,
-  CreateBackupRequest,
-  CreateBackupResponse,
-  SaveClusterSnapshotResponse,
-} from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { GrpcError, grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import type { BackedUpClaimsResponse, CreateBackupRequest } from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import type { BackupsClient, VolumesClient } from '../client/services.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { backupsOf } from './backups.ts';
@@ -26,10 +21,10 @@ export interface BackupFlags extends OutputFlags {
 
 /** Without `-n`, the claims of all namespaces, or of their own for users who may not list those. */
 async function allClaims(client: BackupsClient, flags: BackupFlags): Promise<BackedUpClaimsResponse> {
-  const list = (namespace: string) => call<BackedUpClaimsResponse>((done) => client.listClaims({ namespace }, done));
+  const list = (namespace: string) => client.listClaims({ namespace });
   if (flags.namespace !== undefined && !flags.isNamespaceImplied) return list(flags.namespace);
-  return list('').catch((error: ServiceError) =>
-    error.code === status.PERMISSION_DENIED ? list(flags.namespace ?? 'default') : Promise.reject(error),
+  return list('').catch((error: unknown) =>
+    hasStatus(error, grpcStatus.permissionDenied) ? list(flags.namespace ?? 'default') : Promise.reject(error),
   );
 }
 
@@ -39,9 +34,7 @@ const keyOf = ({ namespace, claim }: CreateBackupRequest): string => `${namespac
 async function order({ backups, volumes }: BackupClients, request: CreateBackupRequest): Promise<VolumeOperation[]> {
   let earlier: string | undefined;
   for (;;) {
-    const { operation, wasInFlight, others } = await call<CreateBackupResponse>((done) =>
-      backups.create(request, done),
-    );
+    const { operation, wasInFlight, others } = await backups.create(request);
     earlier ??= operation!.id;
     if (!wasInFlight || (operation!.id !== earlier && operation!.claim === request.claim))
       return [operation!, ...others];
@@ -61,7 +54,7 @@ async function report({ backups, volumes }: BackupClients, ordered: VolumeOperat
 
 /** A restore of the cluster then knows every volume that was backed up. Other users than administrators save none. */
 async function saveClusterSnapshot(client: BackupsClient, flags: BackupFlags): Promise<void> {
-  const { id } = await call<SaveClusterSnapshotResponse>((done) => client.saveClusterSnapshot({}, done));
+  const { id } = await client.saveClusterSnapshot({});
   if (id === '') process.stderr.write('The cluster is in an external etcd: back that up with etcdctl snapshot save.\n');
   else tell(flags, `the cluster's snapshot: backup ${id.slice(0, 8)}`, { clusterSnapshot: id });
 }
@@ -75,9 +68,9 @@ export async function backUp(clients: BackupClients, names: readonly string[], f
   for (const each of leftOut) process.stderr.write(`${keyOf(each)} is not backed up: ${each.reason}\n`);
   if (requests.length === 0) process.stderr.write('No claim has a local-path volume to back up.\n');
   const failures: string[] = [];
-  const failed = (request: CreateBackupRequest) => (error: Error & Partial<ServiceError>) => {
-    if (requests.length === 1 && error.details !== undefined) throw error;
-    failures.push(`the backup of ${keyOf(request)} failed: ${error.details ?? error.message}`);
+  const failed = (request: CreateBackupRequest) => (error: unknown) => {
+    if (requests.length === 1 && error instanceof GrpcError) throw error;
+    failures.push(`the backup of ${keyOf(request)} failed: ${errorMessage(error)}`);
   };
   const waiting = new Set(requests.map(keyOf));
   for (const request of requests) {
@@ -86,9 +79,9 @@ export async function backUp(clients: BackupClients, names: readonly string[], f
       await report(clients, operation, waiting.delete(keyOf(operation)) ? flags : undefined).catch(failed(operation));
   }
   if (flags.all)
-    await saveClusterSnapshot(clients.backups, flags).catch(({ code, details, message }: ServiceError) => {
-      if (code !== status.PERMISSION_DENIED)
-        failures.push(`the cluster's snapshot was not saved: ${details ?? message}`);
+    await saveClusterSnapshot(clients.backups, flags).catch((error: unknown) => {
+      if (!hasStatus(error, grpcStatus.permissionDenied))
+        failures.push(`the cluster's snapshot was not saved: ${errorMessage(error)}`);
     });
   if (failures.length > 0) throw new Error(failures.join('\n'));
 }

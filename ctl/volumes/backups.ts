@@ -1,12 +1,8 @@
 import type { Command } from 'commander';
-import {
-  BackupsClient,
-  type ListBackupsResponse,
-  type VolumeBackup,
-} from '../../proto/generated/balsa/control/v1/backups.ts';
-import { call } from '../client/call.ts';
+import { BackupsService, type VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { BackupsClient } from '../client/services.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
@@ -17,12 +13,8 @@ export interface BackupsFlags extends OutputFlags {
 }
 
 export async function withBackups<T>(program: Command, work: (client: BackupsClient) => Promise<T>): Promise<T> {
-  const client = connect(program.opts<ConnectionFlags>(), BackupsClient);
-  try {
-    return await work(client);
-  } finally {
-    client.close();
-  }
+  using client = connect(program.opts<ConnectionFlags>(), BackupsService);
+  return await work(client);
 }
 
 export const shortIdOf = ({ id }: VolumeBackup): string => id.slice(0, 8);
@@ -37,9 +29,7 @@ export function printDoubt(backup: VolumeBackup | undefined): void {
 
 /** Newest first. An empty `namespace` or `claim` means all. Warns if the list may be incomplete. */
 export async function backupsOf(client: BackupsClient, namespace: string, claim: string): Promise<VolumeBackup[]> {
-  const { backups, warnings } = await call<ListBackupsResponse>((done) =>
-    client.list({ namespace, claim, ifConfigured: false }, done),
-  );
+  const { backups, warnings } = await client.list({ namespace, claim, ifConfigured: false });
   warnings.forEach(warn);
   return backups;
 }

@@ -1,5 +1,4 @@
-import type { VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
+import type { VolumesClient } from '../client/services.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { follow } from './follow.ts';
 
@@ -10,7 +9,7 @@ export async function cancel(
   flags: OutputFlags & { readonly namespace?: string },
 ): Promise<void> {
   const request = { namespace: flags.namespace ?? 'default', claim, id: '' };
-  const undoing = await call<VolumeOperation>((done) => client.cancelOperation(request, done));
+  const undoing = await client.cancelOperation(request);
   const { namespace, type, error, message } = await follow(client, undoing);
   const noun = type === 'Convert' ? 'conversion' : type.toLowerCase();
   if (error === '') throw new Error(`the ${noun} of ${namespace}/${claim} had already finished`);

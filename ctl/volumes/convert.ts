@@ -1,7 +1,6 @@
-import { type ServiceError, status } from '@grpc/grpc-js';
 import { confirm } from '../../daemon/lib/confirm.ts';
-import type { ConvertResponse, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
+import type { ConvertResponse } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import type { VolumesClient } from '../client/services.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { follow } from './follow.ts';
@@ -66,19 +65,10 @@ export async function convert(client: VolumesClient, named: string, flags: Conve
   const { unchanged, changed } = wordings[replicas ?? 'none'];
   const request = (dryRun: boolean) => {
     const conversion = { namespace, claim: named, size, force, dryRun };
-    return call<ConvertResponse>((done) =>
-      replicas
-        ? client.setReplicas({ conversion, replicas: Number(replicas) }, done)
-        : client.convert(conversion, done),
-    );
+    return replicas ? client.setReplicas({ conversion, replicas: Number(replicas) }) : client.convert(conversion);
   };
 
-  const plan = await request(true).catch((error: ServiceError) => {
-    if (error.code !== status.UNIMPLEMENTED) throw error;
-    throw new Error(
-      `the server asked is too old to ${replicas ? 'replicate' : 'convert'} volumes: upgrade every server`,
-    );
-  });
+  const plan = await request(true);
   if (plan.conversions.length === 0)
     return tell(flags, `${namespace}/${named} ${unchanged}`, { namespace, claims: [] });
   printPlan(plan, named, flags);

@@ -1,9 +1,8 @@
 // `balsactl volume use-copy` and `volume discard-copy`, for the copies of a replicated volume.
-import { status } from '@grpc/grpc-js';
+
 import { confirm } from '../../daemon/lib/confirm.ts';
-import { CopyRequest, type CopyResponse, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
-import { hasCode } from '../client/errors.ts';
+import { CopyRequest } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import type { VolumesClient } from '../client/services.ts';
 import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 
@@ -35,14 +34,9 @@ export async function decideOnCopy(
   const { namespace = 'default', node, unlisted = false } = flags;
   const { question, result } = wordings[method];
   const request = (fields: Partial<CopyRequest>) =>
-    call<CopyResponse>((done) =>
-      client[method](CopyRequest.create({ namespace, claim, node, unlisted, ...fields }), done),
-    );
+    client[method](CopyRequest.create({ namespace, claim, node, unlisted, ...fields }));
 
-  const { copyId, losses } = await request({ copyId: flags.copy ?? '', dryRun: true }).catch((error: unknown) => {
-    if (!hasCode(error, status.UNIMPLEMENTED)) throw error;
-    throw new Error('the server asked is too old for replicated volumes: upgrade every server');
-  });
+  const { copyId, losses } = await request({ copyId: flags.copy ?? '', dryRun: true });
   warnOfLosses(losses);
   if (!flags.yes) await confirm(question);
 

@@ -1,11 +1,11 @@
 // Volumes that wait for an administrator's decision, each with the commands that make it.
 
-import { status } from '@grpc/grpc-js';
 import { adviceWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { divergedAdvice, divergedCause, importAdviceFor } from '../../daemon/health/rules/volumes.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { isReplicated } from '../../daemon/volumes/replication/rules/record.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
 import { oneLine } from '../output/terminal.ts';
 import { type PeerLookup, readPeers } from './peers.ts';
@@ -66,7 +66,7 @@ export async function openDecisions(client: ControlClient): Promise<Decision[]> 
     const volumes = await listVolumes(client);
     return volumes.length === 0 ? [] : await decisionsOf(client, await volumeRows(client, volumes), volumes);
   } catch (error) {
-    if ((error as { code?: status }).code === status.PERMISSION_DENIED) return [];
+    if (hasStatus(error, grpcStatus.permissionDenied)) return [];
     throw error;
   }
 }

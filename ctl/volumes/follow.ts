@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { type VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
+import { type VolumeOperation, VolumesService } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { retrying } from '../client/outage.ts';
+import type { VolumesClient } from '../client/services.ts';
 import { formatBytes } from '../output/columns.ts';
 import { progressLine, showLine } from '../output/progress.ts';
 
@@ -24,12 +24,8 @@ const stepTexts: Readonly<Record<string, string>> = {
 };
 
 export async function withVolumes<T>(program: Command, work: (client: VolumesClient) => Promise<T>): Promise<T> {
-  const client = connect(program.opts<ConnectionFlags>(), VolumesClient);
-  try {
-    return await work(client);
-  } finally {
-    client.close();
-  }
+  using client = connect(program.opts<ConnectionFlags>(), VolumesService);
+  return await work(client);
 }
 
 export const describeStep = ({ step, waitingFor }: VolumeOperation): string =>
@@ -47,7 +43,7 @@ function lineOf(operation: VolumeOperation): string {
 export const readOperation = (
   client: VolumesClient,
   { namespace, claim, id }: VolumeOperation,
-): Promise<VolumeOperation> => retrying(() => call((done) => client.getOperation({ namespace, claim, id }, done)));
+): Promise<VolumeOperation> => retrying(() => client.getOperation({ namespace, claim, id }));
 
 /** Shows an operation's progress on standard error, and returns the operation when it has finished or failed. */
 export async function follow(client: VolumesClient, ordered: VolumeOperation): Promise<VolumeOperation> {

@@ -1,4 +1,5 @@
 // Takes the import of a volume on, once its files have been sent or given up.
+
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import {
@@ -9,7 +10,8 @@ import {
   outcomesOf,
   type VolumeOperation,
 } from '../../daemon/volumes/operations/rules/operation.ts';
-import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { get, patch } from '../objects/objects.ts';
 
 const pollIntervalMs = 100;

@@ -1,6 +1,5 @@
-import { Readable } from 'node:stream';
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { localPathObject } from '../../daemon/volumes/directories/rules/volume.ts';
 import { operationAnnotation } from '../../daemon/volumes/operations/rules/operation.ts';
 import { printVolumes } from './list.ts';
@@ -14,7 +13,7 @@ const volumeOn = (node: string) =>
   });
 
 t.test(
-  'the list shows usage and operations, also beside an earlier release and without the right to list nodes',
+  'the list shows usage and operations, also beside a node with a bad answer and without the right to list nodes',
   async (t) => {
     const items = [volumeOn('new'), volumeOn('old'), volumeOn('slow')];
     const move = {
@@ -27,17 +26,17 @@ t.test(
     };
     items[0].metadata.annotations[operationAnnotation] = JSON.stringify(move);
     const client = {
-      get: ({ resource }, done) =>
-        resource === 'nodes'
-          ? done({ code: status.PERMISSION_DENIED })
-          : done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items })) }),
+      async get({ resource }) {
+        if (resource === 'nodes') throw new GrpcError(grpcStatus.permissionDenied, '');
+        return { body: Buffer.from(JSON.stringify({ kind: 'List', items })) };
+      },
       raw({ path }) {
         const body = {
           new: { volumes: [{ ...placeOn('new'), usedBytes: 2048, inodesUsed: 2 }] },
           old: { pods: [] },
           slow: { volumes: [{ ...placeOn('slow'), availableBytes: 4096 }] },
         }[path.split('/')[4]];
-        return Object.assign(Readable.from([{ chunk: Buffer.from(JSON.stringify(body)) }]), { cancel() {} });
+        return [{ chunk: Buffer.from(JSON.stringify(body)) }];
       },
     };
     const [stdout, stderr] = [process.stdout, process.stderr].map((stream) => t.capture(stream, 'write', () => true));
@@ -51,7 +50,7 @@ t.test(
       'pvc-slow Pending x/a Delete slow /v/pvc-slow_x_a 1Gi <unknown> <unknown> <none>',
       '',
     ]);
-    t.match(warnings, /may not list nodes\n.*on old is unknown: its release does not measure volumes\n/);
-    t.match(warnings, /volumes\nWarning: some volumes on slow are not counted yet: ask again\n$/);
+    t.match(warnings, /may not list nodes\n.*on old is unknown: .*volumes.*\n/);
+    t.match(warnings, /\nWarning: some volumes on slow are not counted yet: ask again\n$/);
   },
 );

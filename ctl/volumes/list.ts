@@ -1,9 +1,9 @@
-import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import { lookupIn, type NodeLookup } from '../../daemon/volumes/replication/rules/copy-health.ts';
 import { replicationHealth } from '../../daemon/volumes/replication/rules/health.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { list } from '../objects/objects.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
@@ -19,8 +19,8 @@ const headings = ['name', 'status', 'claim', 'reclaim', 'node', 'path', 'size', 
 const unknown = '<unknown>';
 
 const listNodes = (client: ControlClient): Promise<readonly Node[] | undefined> =>
-  list<Node>(client, { resource: 'nodes' }).catch((error: ServiceError) => {
-    if (error.code !== status.PERMISSION_DENIED) throw error;
+  list<Node>(client, { resource: 'nodes' }).catch((error: unknown) => {
+    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
     process.stderr.write('Warning: directories without a PersistentVolume are left out: you may not list nodes\n');
     return undefined;
   });

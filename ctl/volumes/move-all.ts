@@ -1,14 +1,13 @@
 // The volumes' part in `balsactl node drain`.
 
-import { type ServiceError, status } from '@grpc/grpc-js';
 import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { enforcesSize, sizeOf } from '../../daemon/volumes/directories/rules/size.ts';
 import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import type { ClaimName } from '../../daemon/volumes/entries/control-api/for-balsactl.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import type { NodesClient, NodeVolume, NodeVolumesResponse } from '../../proto/generated/balsa/control/v1/nodes.ts';
-import type { MoveResponse, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
+import type { NodeVolume } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import type { ControlClient, NodesClient, VolumesClient } from '../client/services.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { get, list } from '../objects/objects.ts';
 import { follow } from './follow.ts';
@@ -27,20 +26,20 @@ export interface MoveAllFlags {
 }
 
 export const volumesOn = async (client: NodesClient, node: string): Promise<NodeVolume[]> =>
-  (await call<NodeVolumesResponse>((done) => client.listVolumes({ node }, done))).volumes;
+  (await client.listVolumes({ node })).volumes;
 
 function order({ volumes }: Clients, names: readonly ClaimName[], node: string, flags: MoveAllFlags, dryRun = false) {
   const claims = names.map(({ namespace, claim }) => ({ namespace, claim }));
-  return call<MoveResponse>((done) => volumes.move({ claims, node, force: flags.force ?? false, dryRun }, done));
+  return volumes.move({ claims, node, force: flags.force ?? false, dryRun });
 }
 
 /** Returns the claims that would move, or the refusal. */
 const dryRun = (clients: Clients, claims: readonly ClaimName[], node: string, flags: MoveAllFlags) =>
   order(clients, claims, node, flags, true).then(
     ({ operations }) => operations,
-    (error: ServiceError) => {
-      if (![status.INVALID_ARGUMENT, status.ABORTED].includes(error.code)) throw error;
-      return error.details;
+    (error: unknown) => {
+      if (!hasStatus(error, grpcStatus.invalidArgument, grpcStatus.aborted)) throw error;
+      return errorMessage(error);
     },
   );
 

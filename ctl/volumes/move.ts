@@ -1,5 +1,5 @@
-import type { MoveResponse, VolumeOperation, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
+import type { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import type { VolumesClient } from '../client/services.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { follow } from './follow.ts';
 
@@ -13,7 +13,7 @@ export interface MoveFlags extends OutputFlags {
 export async function move(client: VolumesClient, names: readonly string[], flags: MoveFlags): Promise<void> {
   const { namespace = 'default', to: node, force = false } = flags;
   const request = { claims: names.map((claim) => ({ namespace, claim })), node, force, dryRun: false };
-  const { operations } = await call<MoveResponse>((done) => client.move(request, done));
+  const { operations } = await client.move(request);
   for (const { claim } of operations)
     if (!names.includes(claim)) process.stderr.write(`${namespace}/${claim} moves too: a pod uses both\n`);
   const results: VolumeOperation[] = [];

@@ -1,8 +1,9 @@
 // Whether other instances of an application may have newer data than the backup of a lost node's claim.
-import { status } from '@grpc/grpc-js';
+
 import { applicationWithPeers, type LostClaim, lookupAmong } from '../../daemon/apimachinery/balsa/operators.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import type { ControlClient } from '../client/services.ts';
 import { list } from '../objects/objects.ts';
 
 export type PeerLookup = (lost: LostClaim) => string | undefined;
@@ -14,7 +15,7 @@ export async function readPeers(client: ControlClient): Promise<PeerLookup> {
     const sets = await list(client, { resource: 'statefulsets', allNamespaces: true });
     return (lost) => applicationWithPeers(lost, pods, lookupAmong(sets));
   } catch (error) {
-    if ((error as { code?: status }).code === status.PERMISSION_DENIED) return () => undefined;
+    if (hasStatus(error, grpcStatus.permissionDenied)) return () => undefined;
     throw error;
   }
 }

@@ -9,8 +9,10 @@ const volume = { metadata: { name: 'pvc-1', resourceVersion: '7' }, spec: { host
 /** A server that answers every list with `items`, and can do nothing else but `more`. */
 const listing = (items: object[] | Error, more = {}) =>
   ({
-    get: (_, done) =>
-      items instanceof Error ? done(items) : done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items })) }),
+    async get() {
+      if (items instanceof Error) throw items;
+      return { body: Buffer.from(JSON.stringify({ kind: 'List', items })) };
+    },
     ...more,
   }) as never;
 
@@ -30,7 +32,7 @@ t.test('a volume that may be in use is not removed', async (t) => {
 
 t.test('the order has a precondition, and its refusal is reported', async (t) => {
   const client = listing([], {
-    patch: ({ patch }, done) => done(new Error(`conflict at ${JSON.parse(patch).metadata.resourceVersion}`)),
+    patch: ({ patch }) => Promise.reject(new Error(`conflict at ${JSON.parse(patch).metadata.resourceVersion}`)),
     apply: () => [{ error: 'denied' }],
   });
   await t.rejects(requestRemoval(client, row, [volume]), /conflict at 7/);
@@ -44,7 +46,7 @@ t.test('neither a stuck node nor a failed read counts as removed', async (t) => 
 
 /** A server that has these objects, and fails every write. */
 const cluster = (objects: Record<string, object[]>) => ({
-  get: (request, done) => listing(objects[request.resource] ?? []).get(request, done),
+  get: (request) => listing(objects[request.resource] ?? []).get(),
 });
 const reporting = (name: string, path: string) => ({
   metadata: { name, annotations: { [orphansAnnotation]: JSON.stringify([path]) } },

@@ -7,11 +7,8 @@ import {
   usesDirectory,
 } from '../../daemon/volumes/directories/rules/volume.ts';
 import { hasAnyCopyOn } from '../../daemon/volumes/replication/rules/node-rights.ts';
-import {
-  type ApplyResponse,
-  type ControlClient,
-  PatchRequest_Type,
-} from '../../proto/generated/balsa/control/v1/control.ts';
+import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { type ConfirmFlags, confirmLosses, permanent, warnOfLosses } from '../losses/report.ts';
 import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
@@ -48,8 +45,7 @@ export async function requestRemoval(client: ControlClient, row: VolumeRow, volu
     claimRef: { ...parseDirectoryName(path)?.claim },
   });
   const request = { documents: JSON.stringify(volume), namespace: '', dryRun: false, force: false };
-  for await (const { error } of client.apply(request) as unknown as AsyncIterable<ApplyResponse>)
-    if (error !== '') throw new Error(error);
+  for await (const { error } of client.apply(request)) if (error !== '') throw new Error(error);
 }
 
 const isRemoved = (volume: PersistentVolume): boolean => volume.status?.reason === directoryRemoved;

@@ -12,7 +12,8 @@ import {
   verdictText,
 } from '../../daemon/volumes/replication/rules/health.ts';
 import { replicationAnnotation } from '../../daemon/volumes/replication/rules/record.ts';
-import type { ControlClient, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { fewServersCaveat } from '../losses/few-servers.ts';
 import { ifReadable } from '../losses/report.ts';
 import { list } from '../objects/objects.ts';

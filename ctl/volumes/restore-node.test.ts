@@ -26,11 +26,12 @@ t.test("before it asks, a node's restore names the claims whose other instances 
     })),
   };
   const control = {
-    get: ({ resource }, done) =>
-      done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items: objects[resource] ?? [] })) }),
+    get: async ({ resource }) => ({
+      body: Buffer.from(JSON.stringify({ kind: 'List', items: objects[resource] ?? [] })),
+    }),
   };
   const all = lost.map((name) => VolumeBackup.create({ volume: `pvc-${name}`, time: '2030-01-01T00:00:00Z' }));
-  const backups = { list: (_request, done) => done(null, { backups: all, warnings: [] }) };
+  const backups = { list: async () => ({ backups: all, warnings: [] }) };
   const flags = { fromNode: 'b', to: 'a' };
   t.intercept(process.stdin, 'isTTY', { value: false });
 

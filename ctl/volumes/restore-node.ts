@@ -1,4 +1,5 @@
 // `balsactl volume restore --from-node`: gives a node up, and restores its volumes' backups on another.
+
 import { basename, dirname, join } from 'node:path';
 import { adviceWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
@@ -6,6 +7,7 @@ import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/cor
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf } from '../../daemon/apimachinery/volume-match.ts';
 import { confirm } from '../../daemon/lib/confirm.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import {
   consistentAlternativeTo,
   lastOfCompleteGroup,
@@ -24,8 +26,8 @@ import { whyNodeTakesNoVolume } from '../../daemon/volumes/operations/rules/move
 import { describeOperation, operationOf, withoutOperation } from '../../daemon/volumes/operations/rules/operation.ts';
 import { operationFor } from '../../daemon/volumes/operations/rules/operation-writes.ts';
 import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
-import { VolumeOperation, type VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import type { ControlClient, VolumesClient } from '../client/services.ts';
 import { list } from '../objects/objects.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
@@ -214,7 +216,7 @@ export async function restoreNode(control: ControlClient, clients: BackupClients
       if (one.backup === undefined) errors.set(one, `it has no backup, and stays on ${fromNode}`);
       else ordered.set(one, await order(control, one));
     } catch (error) {
-      errors.set(one, (error as { details?: string }).details ?? (error as Error).message);
+      errors.set(one, errorMessage(error));
       process.exitCode = 1;
     }
   for (const [{ namespace, claim }, error] of errors)

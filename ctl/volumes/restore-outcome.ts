@@ -1,6 +1,5 @@
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
-import type { MoveResponse, VolumesClient } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { call } from '../client/call.ts';
+import type { VolumesClient } from '../client/services.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { follow } from './follow.ts';
 import { describe } from './restore-advice.ts';
@@ -22,7 +21,7 @@ export async function moveToTrashNode(
 
   const { namespace, node } = review.backup!;
   const claims = review.claimsToMove.map((claim) => ({ namespace, claim }));
-  const { operations } = await call<MoveResponse>((done) => client.move({ claims, node, force, dryRun: false }, done));
+  const { operations } = await client.move({ claims, node, force, dryRun: false });
   for (const operation of operations) {
     const { claim, error } = await follow(client, operation);
     if (error !== '')

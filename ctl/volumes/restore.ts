@@ -1,7 +1,7 @@
 import { confirm } from '../../daemon/lib/confirm.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { groupRestoreCommand } from '../../daemon/volumes/backups/restic/backup-groups.ts';
 import type { RestoreBackupResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
-import { messageOf } from '../client/errors.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
 import {
@@ -41,7 +41,7 @@ async function restoreWithPartners(clients: BackupClients, review: RestoreBackup
     );
   const request = { namespace, groupOf: claim, backup: id, force: flags.force ?? false };
   const group = await reviewGroup(clients.backups, request).catch((error: unknown) => {
-    throw refusal(`They cannot be restored together: ${messageOf(error)}`);
+    throw refusal(`They cannot be restored together: ${errorMessage(error)}`);
   });
   if (flags.into === undefined) return restoreGroup(clients, group, flags);
 

@@ -9,7 +9,8 @@ import {
   type VolumeOperation,
 } from '../../daemon/volumes/operations/rules/operation.ts';
 import { type OperationSpec, operationFor } from '../../daemon/volumes/operations/rules/operation-writes.ts';
-import { type ControlClient, PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { patch } from '../objects/objects.ts';
 import type { VolumeRow } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';

@@ -1,12 +1,8 @@
 // `balsactl volume trash` and `balsactl volume erase`.
-import { status } from '@grpc/grpc-js';
-import type {
-  BackupsClient,
-  EraseTrashResponse,
-  ListTrashResponse,
-} from '../../proto/generated/balsa/control/v1/backups.ts';
-import { call } from '../client/call.ts';
-import { hasCode } from '../client/errors.ts';
+
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import type { ListTrashResponse } from '../../proto/generated/balsa/control/v1/backups.ts';
+import type { BackupsClient } from '../client/services.ts';
 import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize, tell } from '../output/output.ts';
@@ -15,8 +11,8 @@ import { describe } from './restore-advice.ts';
 
 /** Newest first. An empty `namespace` or `claim` means all. */
 export const trashOf = (client: BackupsClient, namespace: string, claim: string): Promise<ListTrashResponse> =>
-  call<ListTrashResponse>((done) => client.listTrash({ namespace, claim }, done)).catch((error: unknown) => {
-    if (!hasCode(error, status.UNIMPLEMENTED)) throw error;
+  client.listTrash({ namespace, claim }).catch((error: unknown) => {
+    if (!hasStatus(error, grpcStatus.unimplemented)) throw error;
     // compat(0.6.0): During a rolling upgrade, the server that answers may know no trash.
     return { entries: [], unavailable: [] };
   });
@@ -50,8 +46,7 @@ export interface EraseFlags extends OutputFlags, ConfirmFlags {
 
 export async function eraseFromTrash(client: BackupsClient, id: string, flags: EraseFlags): Promise<void> {
   const { namespace = 'default' } = flags;
-  const erase = (dryRun: boolean) =>
-    call<EraseTrashResponse>((done) => client.eraseTrash({ namespace, id, dryRun }, done));
+  const erase = (dryRun: boolean) => client.eraseTrash({ namespace, id, dryRun });
   const { entries } = await erase(true);
   await confirmLosses(
     entries.map((entry) => permanent(`this erases ${describe(entry)} on ${entry.node}`)),

@@ -13,7 +13,7 @@ import {
   usesDirectory,
 } from '../../daemon/volumes/directories/rules/volume.ts';
 import { leftoversAnnotation, operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { list } from '../objects/objects.ts';
 

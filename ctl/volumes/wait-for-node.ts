@@ -1,7 +1,7 @@
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import { type LocalPath, makeRequestOf } from '../../daemon/volumes/directories/rules/volume.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { list } from '../objects/objects.ts';
 
 const pollIntervalMs = 500;

@@ -1,12 +1,9 @@
 /** Keeps a command that changes something only if the server accepts its dry run, and the result has no new fault. */
-import { Metadata, status } from '@grpc/grpc-js';
+
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import {
-  type ControlClient,
-  DryRunRequest_Verb,
-  type WriteResponse,
-} from '../../proto/generated/balsa/control/v1/control.ts';
+import { DryRunRequest_Verb } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import { typedName } from '../objects/objects.ts';
 import { nameOf, type Remedy, type TracedCause, type Write } from './explanation.ts';
 import type { Suppose, Supposed } from './what-if.ts';
@@ -31,23 +28,12 @@ async function tryWrite(client: ControlClient, { verb, object, body }: Write): P
     verb: verbs[verb],
     body: Buffer.from(JSON.stringify(body ?? {})),
   };
-  const answer = await new Promise<WriteResponse>((resolve, reject) =>
-    client.dryRun(request, new Metadata(), { deadline: Date.now() + timeoutMs }, (error, value) =>
-      error ? reject(error) : resolve(value),
-    ),
-  );
+  const answer = await client.dryRun(request, { timeoutMs });
   const state = verb === 'delete' ? null : (JSON.parse(answer.body.toString('utf8')) as KubernetesObject);
   return { name: nameOf(object), state };
 }
 
-const refusals: Partial<Record<status, string>> = {
-  [status.UNIMPLEMENTED]: 'this server is too old to try it in a dry run',
-};
-
-export function refusalText(error: unknown): string {
-  const { code, details = errorMessage(error) } = error as { code: status; details?: string };
-  return refusals[code] ?? `its dry run failed: ${details}`;
-}
+export const refusalText = (error: unknown): string => `its dry run failed: ${errorMessage(error)}`;
 
 /** Returns why the command must not be offered, if so. */
 async function objectionTo({ writes }: Remedy, client: ControlClient, suppose: Suppose): Promise<string | undefined> {

@@ -2,7 +2,8 @@ import type { LabelMatcher } from '../../daemon/apimachinery/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import type { Event, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { ListeningPort } from '../../daemon/lib/socket-tables.ts';
-import type { Component, ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { Component } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { NotChecked } from './explanation.ts';
 
 export interface ReadOptions {

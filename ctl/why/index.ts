@@ -1,8 +1,8 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { unhealthyUids } from '../../daemon/health/rules/workloads.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { withChanges } from './changes/index.ts';
 import { placesOf, subjectOf } from './changes/places.ts';

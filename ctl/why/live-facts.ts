@@ -1,4 +1,3 @@
-import { status } from '@grpc/grpc-js';
 import {
   apiVersionOf,
   type KubernetesObject,
@@ -12,10 +11,10 @@ import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
-import type { ControlClient, RawResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { hasCode } from '../client/errors.ts';
 import { serverTime } from '../client/server-clock.ts';
+import type { ControlClient } from '../client/services.ts';
 import { readServerComponents, type ServerComponents } from '../cluster/components.ts';
 import { inOrder } from '../objects/event-rows.ts';
 import { excerptOfKeptLog, isLogOf, readKeptLogs } from '../objects/kept-logs.ts';
@@ -69,7 +68,7 @@ export interface Settled<T> {
 const ifNotFound =
   <T>(value: T) =>
   (error: unknown): Promise<T> =>
-    hasCode(error, status.NOT_FOUND) ? Promise.resolve(value) : Promise.reject(error);
+    hasStatus(error, grpcStatus.notFound) ? Promise.resolve(value) : Promise.reject(error);
 
 /** Facts from a server, read with the caller's rights. `settle` runs the checks again until all that they ask for is read. */
 export class LiveFacts implements Facts {
@@ -130,8 +129,8 @@ export class LiveFacts implements Facts {
     if (answer === undefined) this.#open.set(question.key, question);
     else if ('value' in answer) return answer.value as T;
     else if (!question.quiet && !this.#isQuiet) {
-      const forbidden = hasCode(answer.reason, status.PERMISSION_DENIED);
-      const details = (answer.reason as { details?: string }).details ?? errorMessage(answer.reason);
+      const forbidden = hasStatus(answer.reason, grpcStatus.permissionDenied);
+      const details = errorMessage(answer.reason);
       this.skip({ what: question.what, reason: forbidden ? 'forbidden' : details, forbidden }, !question.optional);
     }
     return undefined;
@@ -189,15 +188,11 @@ export class LiveFacts implements Facts {
   }
 
   async #text(path: string, timeoutMs = readTimeoutMs, maxBytes = Infinity): Promise<string> {
-    const call = this.#client.raw({ path }, { deadline: Date.now() + timeoutMs });
     const chunks: Buffer[] = [];
     let bytes = 0;
-    for await (const { chunk } of call as unknown as AsyncIterable<RawResponse>) {
+    for await (const { chunk } of this.#client.raw({ path }, { timeoutMs })) {
       bytes += chunk.length;
-      if (bytes > maxBytes) {
-        call.on('error', () => {}).cancel();
-        throw new Error('its node sends more than was asked for');
-      }
+      if (bytes > maxBytes) throw new Error('its node sends more than was asked for');
       chunks.push(chunk);
     }
     return Buffer.concat(chunks).toString('utf8');

@@ -73,8 +73,9 @@ t.test('nor is it after the removal of its node', async (t) => {
   t.notMatch(steps.join(), restore);
 
   const client = {
-    get: ({ resource }, done) =>
-      done(null, { body: Buffer.from(JSON.stringify({ kind: 'List', items: resource === 'pods' ? pods : [] })) }),
+    get: async ({ resource }) => ({
+      body: Buffer.from(JSON.stringify({ kind: 'List', items: resource === 'pods' ? pods : [] })),
+    }),
   };
   const row = { volume: 'pvc-1', claim: 'default/data', node: 'b', status: 'Bound', isNodeGone: true };
   const [{ message }] = await decisionsOf(client as never, [row as never], []);

@@ -1,10 +1,12 @@
 /** Finds what the command line names: an object of the API, a Helm release, or a server that has no Node. */
-import { status } from '@grpc/grpc-js';
+
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { best, likeness } from '../../daemon/lib/near-name.ts';
-import type { ControlClient } from '../../proto/generated/balsa/control/v1/control.ts';
+import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { isNotFound } from '../client/errors.ts';
+import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { get, type ObjectReference, parseReference, typedName } from '../objects/objects.ts';
 import type { NotChecked } from './explanation.ts';
@@ -43,9 +45,9 @@ async function lookupError(
 ): Promise<Error> {
   const { result: meant } = await facts.settle(() => likelyMeant(reference, facts));
   const hint = meant ? `; did you mean: ${commandFor(meant, 'balsactl why', shortName(meant))}` : '';
-  const code = unread ? (unread.forbidden ? status.PERMISSION_DENIED : status.UNAVAILABLE) : status.NOT_FOUND;
+  const code = unread ? (unread.forbidden ? grpcStatus.permissionDenied : grpcStatus.unavailable) : grpcStatus.notFound;
   const details = (unread ? `cannot search the ${unread.what}: ${unread.reason}` : absent) + hint;
-  return Object.assign(new Error(details), { code, details });
+  return new GrpcError(code, details);
 }
 
 /** Finds a name without a type: the namespace's objects of that name, or else a namespace, node or Helm release. */
@@ -83,7 +85,7 @@ export async function startObject(
     const { result: servers } = await facts.settle(() =>
       /^(no|nodes?)$/i.test(resource) ? facts.serverComponents() : undefined,
     );
-    if (!servers?.has(name)) throw await lookupError((error as { details: string }).details, reference, facts);
+    if (!servers?.has(name)) throw await lookupError(errorMessage(error), reference, facts);
     return { start: { apiVersion: 'v1', kind: 'Node', metadata: { name } }, isServer: true };
   }
 }

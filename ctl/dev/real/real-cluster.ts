@@ -2,8 +2,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { pollUntil } from '../../../daemon/lib/retry.ts';
-import type { CreateTokenResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../../client/call.ts';
 import { connect } from '../../client/connection.ts';
 import { rawJson } from '../../client/raw.ts';
 import type { ClusterState, Shape } from '../state.ts';
@@ -12,25 +10,18 @@ import { createNetwork, hostForwards, removeNetwork } from './network.ts';
 import { adminKubeconfigOf, nodeName, startNode } from './node.ts';
 
 async function joinOptions(kubeconfig: string): Promise<NodeJS.ProcessEnv> {
-  const client = connect({ kubeconfig });
+  using client = connect({ kubeconfig });
   const request = { role: 'agent', ttlSeconds: 3600n, description: 'balsactl dev up' };
-  const { address, token } = await call<CreateTokenResponse>((done) => client.createToken(request, done)).finally(() =>
-    client.close(),
-  );
+  const { address, token } = await client.createToken(request);
   return { BALSA_JOIN: address, BALSA_TOKEN: token };
 }
 
 /** Pods are refused until the controllers have created their ServiceAccount. */
 async function waitForDefaultAccount(kubeconfig: string, signal: AbortSignal): Promise<void> {
-  const client = connect({ kubeconfig });
+  using client = connect({ kubeconfig });
   const path = '/api/v1/namespaces/default/serviceaccounts';
-  try {
-    const hasAccount = async (): Promise<boolean> =>
-      (await rawJson<{ items: unknown[] }>(client, path)).items.length > 0;
-    await pollUntil(hasAccount, { intervalMs: 100, signal });
-  } finally {
-    client.close();
-  }
+  const hasAccount = async (): Promise<boolean> => (await rawJson<{ items: unknown[] }>(client, path)).items.length > 0;
+  await pollUntil(hasAccount, { intervalMs: 100, signal });
 }
 
 /** One server and its agents, each a balsad with its own containerd. All their processes are in the cluster's cgroup. */

@@ -53,9 +53,9 @@ t.test('an image that cannot arrive as it was is refused', async (t) => {
     'io.containerd.metadata.v1.bolt': { 'meta.db': 'torn' },
   });
   const image = { name: 'r.test/a:1', target: JSON.parse(files['index.json']).manifests[0], isUsed: true };
-  const send = ({ availableBytes = 1e9, supportsGrants = true } = {}) =>
+  const send = ({ availableBytes = 1e9 } = {}) =>
     sendImage(root, image, 'n', {
-      list: async () => ({ images: [], supportsGrants }),
+      list: async () => ({ images: [] }),
       disk: async () => ({ capacityBytes: 1e9, availableBytes }),
       startUpload() {
         const upload = { write: (_, done) => done(), cancel() {} };
@@ -64,7 +64,6 @@ t.test('an image that cannot arrive as it was is refused', async (t) => {
     });
   t.equal(await send(), true);
   await t.rejects(send({ availableBytes: 5e7 }), /too full/);
-  await t.rejects(send({ supportsGrants: false }), /too old/);
   const layer = blobPath(root, `sha256:${blobs[0][0]}`);
   writeFileSync(layer, 'torn');
   await t.rejects(send(), /is damaged/);

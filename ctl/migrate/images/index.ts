@@ -3,18 +3,18 @@
 // locally imported images follow, and those that only old ReplicaSets name stay behind. An image
 // from a registry still counts as pulled, and a private image stays bound to the pull secrets that
 // the old kubelet has recorded.
+
 import { join } from 'node:path';
 import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { ImagesClient } from '../../../proto/generated/balsa/control/v1/images.ts';
-import { call } from '../../client/call.ts';
-import { type ConnectionFlags, connect } from '../../client/connection.ts';
-import { messageOf } from '../../client/errors.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
+import { ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
+import { type ConnectionFlags, clientBeside, connect } from '../../client/connection.ts';
 import { retrying } from '../../client/outage.ts';
 import { rawJson } from '../../client/raw.ts';
+import type { ControlClient, ImagesClient } from '../../client/services.ts';
 import { chooseUploadRoute } from '../../cluster/image-upload.ts';
 import { list } from '../../objects/objects.ts';
 import { escapeControls } from '../../output/terminal.ts';
@@ -73,7 +73,7 @@ async function kubeletsOf(
   return {
     async list(node) {
       const conditions = nodes.find(({ metadata }) => metadata.name === node)?.status?.conditions;
-      const ask: () => ReturnType<Kubelets['list']> = () => call((done) => client.list({ node }, done));
+      const ask: () => ReturnType<Kubelets['list']> = () => client.list({ node });
       // A node that is not Ready is tried too: it may only be waiting for the images of its network plugin.
       if (!lists.has(node)) lists.set(node, isConditionTrue(conditions, 'Ready') ? retrying(ask) : ask());
       return lists.get(node)!;
@@ -94,7 +94,7 @@ async function sendAll(root: string, planned: readonly PlannedImage[], kubelets:
         if (await sendImage(root, image, node, kubelets)) copied.add(image.name);
       } catch (error) {
         const wayOut = image.isLocal ? 'Load it with balsactl image import' : 'Its pods pull it instead';
-        const reason = `not copied to node ${node}: ${messageOf(error)}. ${wayOut}. To try again, ${repeat}`;
+        const reason = `not copied to node ${node}: ${errorMessage(error)}. ${wayOut}. To try again, ${repeat}`;
         failed.push({ image: image.name, reason, isNeeded: image.isLocal && image.isUsed });
       }
   return { copied: [...copied], failed };
@@ -105,7 +105,8 @@ async function sendAll(root: string, planned: readonly PlannedImage[], kubelets:
  * while an import has paused the controllers. Shows progress on standard error.
  */
 export async function copyImages(connection: ConnectionFlags, flags: ImageFlags): Promise<ImageReport> {
-  const [control, client] = [connect(connection), connect(connection, ImagesClient)];
+  using control = connect(connection);
+  const client = clientBeside(control, ImagesService);
   let root = "k3s's data directory";
   try {
     const dataDir = oldDataDir();
@@ -122,11 +123,8 @@ export async function copyImages(connection: ConnectionFlags, flags: ImageFlags)
     const due = planned.filter(({ isUsed }) => isUsed || !flags.onlyUsed);
     return await sendAll(root, due, await kubeletsOf(connection, control, client, nodes));
   } catch (error) {
-    const reason = `not copied: ${messageOf(error)}. To try again, ${repeat}`;
+    const reason = `not copied: ${errorMessage(error)}. To try again, ${repeat}`;
     return { copied: [], failed: [{ image: `the images in ${root}`, reason, isNeeded: false }] };
-  } finally {
-    control.close();
-    client.close();
   }
 }
 

@@ -51,7 +51,7 @@ async function upload(archive: ImageArchive, started: Upload): Promise<void> {
 
 /** Copies the image to the node. Returns false if the node has the image already, and throws if the copy fails. */
 export async function sendImage(root: string, image: PlannedImage, node: string, kubelets: Kubelets): Promise<boolean> {
-  const { images, supportsGrants } = await kubelets.list(node);
+  const { images } = await kubelets.list(node);
   const present = images.find(({ name }) => name === image.name);
   // An image of the same name on the node is kept if it was imported there, because it may be newer. If the node pulled it from a
   // registry, it is replaced only by an image that was loaded locally on the old node, which may differ from the registry's.
@@ -60,8 +60,6 @@ export async function sendImage(root: string, image: PlannedImage, node: string,
   const grants = await oldGrantsOf(archive.id);
   const isImport = image.isLocal && grants.includes(anyone);
   if (!isImport && present?.id === archive.id) return false;
-  if (!isImport && !supportsGrants)
-    throw new Error('the node or the server is too old to take pulled images: upgrade it');
   const { capacityBytes, availableBytes } = await kubelets.disk(node);
   const lacking =
     archive.bytes * diskBytesPerByte + capacityBytes * reserve[image.isUsed ? 'used' : 'unused'] - availableBytes;

@@ -1,8 +1,9 @@
 // The work of an import: the checks before the controllers are paused, and the writes during the pause.
-import { status } from '@grpc/grpc-js';
+
 import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
+import { grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import type { SettingChange } from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { retrying } from '../../client/outage.ts';
 import { changeSettings, listOptions } from '../../cluster/settings.ts';
@@ -87,7 +88,7 @@ export async function fillCluster(
   // They are stored untested, because an identity provider that they name may be among the workloads to import.
   const store = () => changeSettings(program, changes, { force: true });
   if (changes.length > 0 || isResumed)
-    for (const warning of (await retrying(store, status.FAILED_PRECONDITION)).warnings) notes.add(warning);
+    for (const warning of (await retrying(store, grpcStatus.failedPrecondition)).warnings) notes.add(warning);
   for (const { name, value } of changes) notes.add("The cluster's settings were changed", `${name}=${value}`);
   await copyNodeSettings(target, run.survey, nodes, notes);
   const existing = await readExisting(run, moving);

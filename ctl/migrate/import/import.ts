@@ -2,22 +2,17 @@
 // daemon/k3s/import-hold.ts). fates.ts says which objects move, and adapt.ts and plan.ts how
 // they change. balsactl keeps no state: a repeated import plans again, and an object that is stored
 // already causes no write.
+
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
-import { status } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
-import {
-  type AbortImportResponse,
-  type ImportState,
-  ImportsClient,
-} from '../../../proto/generated/balsa/control/v1/imports.ts';
-import { call, withServer } from '../../client/call.ts';
-import { type ConnectionFlags, connect } from '../../client/connection.ts';
-import { hasCode } from '../../client/errors.ts';
+import { grpcStatus } from '../../../daemon/transport/grpc/status.ts';
+import { ImportsService } from '../../../proto/generated/balsa/control/v1/imports.ts';
+import { type ConnectionFlags, clientBeside, withServer, withService } from '../../client/connection.ts';
 import { retrying } from '../../client/outage.ts';
+import type { ControlClient, ImportsClient } from '../../client/services.ts';
 import { flagSeconds } from '../../command-line/durations.ts';
 import { exitCodes } from '../../command-line/exit-codes.ts';
 import { type OutputFlags, tell } from '../../output/output.ts';
@@ -32,7 +27,7 @@ import { fillCluster, prepare } from './fill.ts';
 import { Notes } from './notes.ts';
 import { requireNoOldPods } from './old-pods.ts';
 import type { TypedObject } from './plan.ts';
-import { requireNewCluster, requireServersThatHold } from './preconditions.ts';
+import { requireAllServers, requireNewCluster } from './preconditions.ts';
 import { type Target, targetOf } from './target.ts';
 import { endExemptions } from './webhooks.ts';
 
@@ -55,19 +50,6 @@ export interface Import {
   readonly notes: Notes;
 }
 
-async function withImports<T>(program: Command, work: (client: ImportsClient) => Promise<T>): Promise<T> {
-  const client = connect(program.opts<ConnectionFlags>(), ImportsClient);
-  try {
-    return await work(client);
-  } catch (error) {
-    // compat(0.2.0)
-    if (hasCode(error, status.UNIMPLEMENTED)) throw new Error('the server is too old to import: upgrade every server');
-    throw error;
-  } finally {
-    client.close();
-  }
-}
-
 /** An export's ID. Copies of one file share it. */
 const idOf = ({ source }: ClusterExport): string =>
   createHash('sha256').update(JSON.stringify(source)).digest('hex').slice(0, 32);
@@ -78,21 +60,21 @@ const copyImagesOf = ({ program, flags, exported }: Import, onlyUsed: boolean): 
 /** Returns the stored objects, or undefined if this export was imported before. */
 async function importObjects(run: Import, imports: ImportsClient, file: string): Promise<TypedObject[] | undefined> {
   const id = idOf(run.exported);
-  const last = await call<ImportState>((done) => imports.get({}, done));
+  const last = await imports.get({});
   if (last.id === id && last.state === 'imported') return undefined;
   // Begin refuses while another import is unfinished, and says how to go on.
   if (last.state === '' || last.state === 'imported') await requireNewCluster(run.target);
   await requireNoOldPods();
-  await requireServersThatHold(run.client, run.program.opts<ConnectionFlags>());
+  await requireAllServers(run.client, run.program.opts<ConnectionFlags>());
   const prepared = await prepare(run);
-  await retrying(() => call((done) => imports.begin({ id, file: resolve(file) }, done)), status.FAILED_PRECONDITION);
+  await retrying(() => imports.begin({ id, file: resolve(file) }), grpcStatus.failedPrecondition);
   try {
     const stored = await fillCluster(run, prepared, last.state === 'importing');
     // Images are copied before any pod tries to pull. A second copy, after the controllers resume, reports the failures.
     await copyImagesOf(run, true);
     // Before the end, since a repeated command would not say them again.
     if (!run.flags.output) process.stdout.write(run.notes.format());
-    await retrying(() => call((done) => imports.finish({ id }, done)), status.FAILED_PRECONDITION);
+    await retrying(() => imports.finish({ id }), grpcStatus.failedPrecondition);
     return stored;
   } catch (error) {
     const paused = 'The import is unfinished, and the scheduler and the controllers stay paused.';
@@ -128,7 +110,7 @@ export async function importCluster(program: Command, file: string, flags: Impor
       target: targetOf(client, idOf(exported)),
       notes: new Notes(),
     };
-    const stored = await withImports(program, (imports) => importObjects(run, imports, file));
+    const stored = await importObjects(run, clientBeside(client, ImportsService), file);
     const volumes = await copyVolumes(program.opts<ConnectionFlags>(), flags);
     tellCopies(volumes);
     const images = await copyImagesOf(run, false);
@@ -156,15 +138,13 @@ export async function importCluster(program: Command, file: string, flags: Impor
       differences,
     });
     const isIncomplete = differs || images.failed.some(({ isNeeded }) => isNeeded);
-    // compat(0.3.0): Without --wait, a script goes on to load images or edit objects before its pods can be ready.
+    // Without --wait, a script goes on to load images or edit objects before its pods can be ready.
     if (isWaiting || (flags.wait && isIncomplete)) process.exitCode = exitCodes.refused;
   });
 }
 
 export async function abortImport(program: Command, flags: OutputFlags): Promise<void> {
-  const { removed } = await withImports(program, (imports) =>
-    call<AbortImportResponse>((done) => imports.abort({}, done)),
-  );
+  const { removed } = await withService(program, ImportsService, (imports) => imports.abort({}));
   const kept = "Settings, nodes' labels and what it changed in existing objects stay";
   tell(flags, `The import is aborted, and the ${removed} objects that it created are removed. ${kept}`, { removed });
 }

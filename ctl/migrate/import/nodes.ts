@@ -1,7 +1,8 @@
 // Gives the new nodes the settings that users gave their predecessors.
-import { status } from '@grpc/grpc-js';
+
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
+import { grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import { retrying } from '../../client/outage.ts';
 import type { Survey } from '../check/finding.ts';
 import { objectsOf } from '../export-file.ts';
@@ -61,4 +62,4 @@ async function patchNodes(target: Target, survey: Survey, successors: Successors
 
 /** A kubelet's write may come between the list and a patch. */
 export const copyNodeSettings = (target: Target, survey: Survey, successors: Successors, notes: Notes): Promise<void> =>
-  retrying(() => patchNodes(target, survey, successors, notes), status.ABORTED);
+  retrying(() => patchNodes(target, survey, successors, notes), grpcStatus.aborted);

@@ -1,4 +1,5 @@
 // The conditions that the new cluster must meet before an import writes anything.
+
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import {
   cronjobs,
@@ -10,10 +11,9 @@ import {
   statefulsets,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { pollUntil } from '../../../daemon/lib/retry.ts';
-import type { ControlClient, StatusResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { call } from '../../client/call.ts';
 import type { ConnectionFlags } from '../../client/connection.ts';
 import { retrying } from '../../client/outage.ts';
+import type { ControlClient } from '../../client/services.ts';
 import { askMembers } from '../../cluster/member-status.ts';
 import type { Target } from './target.ts';
 
@@ -37,16 +37,11 @@ export async function requireNewCluster(target: Target): Promise<void> {
   }
 }
 
-/** Refuses servers that are too old to pause their controllers for an import. */
-export async function requireServersThatHold(client: ControlClient, flags: ConnectionFlags): Promise<void> {
+/** Refuses an import while a server does not answer. */
+export async function requireAllServers(client: ControlClient, flags: ConnectionFlags): Promise<void> {
   const findSilent = async (): Promise<string | undefined> => {
-    const reply = await retrying(() => call<StatusResponse>((done) => client.status({ withoutWorkloads: true }, done)));
+    const reply = await retrying(() => client.status({ withoutWorkloads: true }));
     const answers = await askMembers(flags, reply);
-    const older = reply.members.find(({ id }) =>
-      answers.get(id)?.components.every(({ name }) => name !== 'import-hold'),
-    );
-    // compat(0.2.0)
-    if (older) throw new Error(`nothing was imported: the server ${older.name} runs an older balsad: upgrade it`);
     const silent = reply.members.find(({ id }) => !answers.has(id));
     if (silent !== undefined) return `the server ${silent.name}`;
     return reply.members.length === 0 ? 'the store' : undefined;

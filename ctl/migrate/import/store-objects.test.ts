@@ -1,6 +1,6 @@
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
 import { configmaps, persistentvolumeclaims, pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { GrpcError, grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import { Notes } from './notes.ts';
 import { requireNewCluster } from './preconditions.ts';
 import { storeObjects } from './store-objects.ts';
@@ -16,11 +16,10 @@ const objects = [
 ];
 
 /** A cluster that fails the write of the claim with `code`, and knows no field `data`. */
-function targetFailing(code: status | undefined) {
+function targetFailing(code: number | undefined) {
   const stored: string[] = [];
   async function store(type, { data: _, ...object }) {
-    if (type === persistentvolumeclaims && code !== undefined)
-      throw Object.assign(new Error('the cause'), { code, details: 'the cause' });
+    if (type === persistentvolumeclaims && code !== undefined) throw new GrpcError(code, 'the cause');
     stored.push(object.metadata.name);
     return object;
   }
@@ -33,11 +32,11 @@ t.test('a pod that would start at once is stored only after all else', async (t)
   t.same(whole.stored, ['data', 'settings', 'db']);
   t.match(notes.format(), /The field data is unknown here, and was dropped:\n +ConfigMap shop\/settings/);
 
-  const refusing = targetFailing(status.INVALID_ARGUMENT);
+  const refusing = targetFailing(grpcStatus.invalidArgument);
   t.same(await storeObjects(refusing, objects, notes), [{ ...objects[1], reason: 'the cause' }]);
   t.same(refusing.stored, ['settings']);
 
-  const broken = targetFailing(status.UNAVAILABLE);
+  const broken = targetFailing(grpcStatus.unavailable);
   await t.rejects(storeObjects(broken, objects, notes), /the cause/);
   t.notOk(broken.stored.includes('db'));
 });

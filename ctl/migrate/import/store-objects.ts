@@ -1,9 +1,10 @@
 // Writes the planned objects to the cluster while its controllers are paused, in an order in which each can be stored.
-import { status } from '@grpc/grpc-js';
+
 import { equalJson } from '../../../daemon/apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { pollUntil } from '../../../daemon/lib/retry.ts';
-import { hasCode } from '../../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../../daemon/transport/grpc/status.ts';
 import { showLine } from '../../output/progress.ts';
 import { differingFields } from '../edits/edited-fields.ts';
 import { resourceName } from '../export-file.ts';
@@ -22,7 +23,7 @@ const servedTimeoutMs = 30_000;
 
 /** The answer is about this object, so the next one may succeed. */
 const isRefusal = (error: unknown): boolean =>
-  hasCode(error, status.INVALID_ARGUMENT, status.NOT_FOUND, status.PERMISSION_DENIED, status.UNKNOWN);
+  hasStatus(error, grpcStatus.invalidArgument, grpcStatus.notFound, grpcStatus.permissionDenied, grpcStatus.unknown);
 
 function noteChangedFields(object: KubernetesObject, stored: KubernetesObject, notes: Notes): void {
   const sent = { ...object, status: undefined, metadata: { ...object.metadata, managedFields: undefined } };
@@ -44,7 +45,7 @@ async function storeAll(target: Target, objects: readonly TypedObject[], notes: 
       try {
         noteChangedFields(object, await target.store(type, object), notes);
       } catch (error) {
-        if (isRefusal(error)) refusals.push({ type, object, reason: (error as { details: string }).details });
+        if (isRefusal(error)) refusals.push({ type, object, reason: errorMessage(error) });
         else {
           next = objects.length;
           throw error;

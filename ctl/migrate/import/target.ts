@@ -1,10 +1,12 @@
 // The new cluster, as an import reads and writes it through the control API.
-import { status } from '@grpc/grpc-js';
+
 import type { KubernetesObject, ObjectList } from '../../../daemon/apimachinery/resource.ts';
 import { collectionPath } from '../../../daemon/rpc/resource-lookup.ts';
-import { type ControlClient, PatchRequest_Type } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { grpcStatus } from '../../../daemon/transport/grpc/status.ts';
+import { PatchRequest_Type } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { retrying } from '../../client/outage.ts';
 import { rawText } from '../../client/raw.ts';
+import type { ControlClient } from '../../client/services.ts';
 import { parseIfFound, patch, write } from '../../objects/objects.ts';
 import { type ResourceType, resourceName } from '../export-file.ts';
 
@@ -39,7 +41,7 @@ export function targetOf(client: ControlClient, importId: string): Target {
       const { namespace = '', name = '' } = object.metadata ?? {};
       const query = `import=${importId}&fieldManager=balsactl-import&fieldValidation=Ignore`;
       const path = `${collectionPath(type, namespace)}/${encodeURIComponent(name)}?${query}`;
-      return retrying(() => write(client, 'PUT', path, object), status.ABORTED);
+      return retrying(() => write(client, 'PUT', path, object), grpcStatus.aborted);
     },
     async patch(type, { metadata: { namespace = '', name = '' } = {} }, change) {
       const reference = { resource: resourceName(type), namespace, name };

@@ -1,7 +1,7 @@
 // A webhook that guards its own namespace, or volumes, would keep the control plane from starting
 // the webhook's pods. So it gets the match condition `balsa.io/import`, which lets the control
 // plane pass, until its Service has an endpoint.
-import { status } from '@grpc/grpc-js';
+
 import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher, matchLabels } from '../../../daemon/apimachinery/label-selector.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
@@ -21,6 +21,7 @@ import {
   validatingwebhookconfigurations,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { pollUntil } from '../../../daemon/lib/retry.ts';
+import { grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import { retrying } from '../../client/outage.ts';
 import { showLine } from '../../output/progress.ts';
 import { plannedOf, type TypedObject } from './plan.ts';
@@ -131,7 +132,7 @@ async function endExemptionsOfReady(target: Target): Promise<string[]> {
 
 /** Removes each exemption once its webhook has a ready endpoint. Returns the Services that have got none within the time. */
 export async function endExemptions(target: Target, timeoutMs: number): Promise<string[]> {
-  const left = await pollUntil(() => retrying(() => endExemptionsOfReady(target), status.ABORTED), {
+  const left = await pollUntil(() => retrying(() => endExemptionsOfReady(target), grpcStatus.aborted), {
     intervalMs: pollMs,
     timeoutMs,
     isDone: (waiting) => waiting.length === 0,

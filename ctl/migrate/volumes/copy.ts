@@ -12,11 +12,10 @@ import {
   type Progress,
   type VolumeOperation,
 } from '../../../daemon/volumes/operations/rules/operation.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
-import { type ConnectionFlags, connect } from '../../client/connection.ts';
-import { messageOf } from '../../client/errors.ts';
+import { VolumesService } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { type ConnectionFlags, clientBeside, connect } from '../../client/connection.ts';
 import { isOutage, retrying } from '../../client/outage.ts';
+import type { ControlClient, VolumesClient } from '../../client/services.ts';
 import { formatBytes } from '../../output/columns.ts';
 import { progressLine, showLine } from '../../output/progress.ts';
 import { changeImport, waitForImport } from '../../volumes/imports.ts';
@@ -119,28 +118,24 @@ async function copyOne(control: ControlClient, client: VolumesClient, copy: Copy
 
 /** Returns when the volumes that this machine has files for can be used. The leader must be at work. Shows progress on standard error. */
 export async function copyVolumes(connection: ConnectionFlags, flags: CopyFlags): Promise<CopyReport> {
-  const [control, client] = [connect(connection), connect(connection, VolumesClient)];
-  try {
-    const { copies, waiting } = await findCopies(await retrying(() => listVolumes(control)), flags);
-    const copied: string[] = [];
-    for (const copy of copies) {
-      const { volume } = copy.operation.target;
-      try {
-        await copyOne(control, client, copy, flags).finally(() => showLine(''));
-        copied.push(volume);
-      } catch (error) {
-        if (isOutage(error)) throw error;
-        const cause = messageOf(error);
-        waiting.push({
-          volume,
-          message: `${subjectOf(copy.volume)} waits: ${cause}. Then run: balsactl migrate volumes`,
-        });
-      }
+  using control = connect(connection);
+  const client = clientBeside(control, VolumesService);
+  const { copies, waiting } = await findCopies(await retrying(() => listVolumes(control)), flags);
+  const copied: string[] = [];
+  for (const copy of copies) {
+    const { volume } = copy.operation.target;
+    try {
+      await copyOne(control, client, copy, flags).finally(() => showLine(''));
+      copied.push(volume);
+    } catch (error) {
+      if (isOutage(error)) throw error;
+      const cause = errorMessage(error);
+      waiting.push({
+        volume,
+        message: `${subjectOf(copy.volume)} waits: ${cause}. Then run: balsactl migrate volumes`,
+      });
     }
-    const warning = copied.length > 0 && !flags.prepare ? await whyK3sComesBack() : undefined;
-    return { copied, waiting, warnings: warning === undefined ? [] : [warning] };
-  } finally {
-    control.close();
-    client.close();
   }
+  const warning = copied.length > 0 && !flags.prepare ? await whyK3sComesBack() : undefined;
+  return { copied, waiting, warnings: warning === undefined ? [] : [warning] };
 }

@@ -11,7 +11,7 @@ import {
 import { withOperation } from '../../../daemon/volumes/operations/rules/operation-writes.ts';
 import { type CopiedVolume, isProvisioned } from './old-volumes.ts';
 
-/** compat(0.2.0): Release 0.2.0 does not wait for an import, and would create an empty directory for a pod. Below /sys it cannot. */
+/** The volume's path until its files have arrived. Below /sys, nothing can create an empty directory for a pod. */
 const unfilledDirectory = '/sys/balsa-not-copied';
 /** Nothing in the new cluster would remove it. */
 const provisionerFinalizer = 'external-provisioner.volume.kubernetes.io/finalizer';

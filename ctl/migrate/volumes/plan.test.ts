@@ -45,12 +45,9 @@ function volume(name, spec = {}, { provisioner = 'rancher.io/local-path', phase 
 }
 
 function plan(objects, { nodes = [newNode('n')], stored = [], classes = [], ...flags } = {}) {
-  const get = ({ resource }, done) =>
-    done(null, {
-      body: Buffer.from(
-        JSON.stringify({ kind: 'List', items: { nodes, storageclasses: classes }[resource] ?? stored }),
-      ),
-    });
+  const get = async ({ resource }) => ({
+    body: Buffer.from(JSON.stringify({ kind: 'List', items: { nodes, storageclasses: classes }[resource] ?? stored })),
+  });
   return planVolumes(exportOf(objects), { get }, flags);
 }
 

@@ -1,4 +1,5 @@
 // The checks of an import's volumes before anything is written, and the objects that are stored for them.
+
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
@@ -12,7 +13,7 @@ import {
   volumesDirectoryIn,
 } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { replicatesVolumes } from '../../../daemon/volumes/replication/rules/placement.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../../client/services.ts';
 import { UsageError } from '../../command-line/usage-error.ts';
 import { list } from '../../objects/objects.ts';
 import { listVolumes } from '../../volumes/volume-rows.ts';

@@ -5,7 +5,9 @@ import type { CopyEnds } from '../../../daemon/volumes/entries/leader/for-migrat
 import { ifInterrupted, sendPass } from '../../../daemon/volumes/entries/node/for-migrate.ts';
 import type { CopyPass, PassResult } from '../../../daemon/volumes/operations/rules/copy-pass.ts';
 import type { Progress } from '../../../daemon/volumes/operations/rules/operation.ts';
-import type { FillResponse, VolumesClient } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import type { FillRequest } from '../../../proto/generated/balsa/control/v1/volumes.ts';
+import { requestsAfter } from '../../client/requests.ts';
+import type { VolumesClient } from '../../client/services.ts';
 import { type FoundDirectory, survey, viewPath } from './old-directory.ts';
 
 /** Starts a job on the volume's node. The stream is destroyed if the job fails. */
@@ -16,27 +18,30 @@ function startJob(
   input: unknown,
   onData?: (bytes: number) => void,
 ) {
-  const call = client.fill();
-  call.write({ volume, job, input: JSON.stringify(input), chunk: Buffer.alloc(0) });
+  const requests = requestsAfter<FillRequest>({ volume, job, input: JSON.stringify(input), chunk: Buffer.alloc(0) });
+  let resume = (): void => {};
   const stream = new Duplex({
-    read: () => void call.resume(),
+    read: () => resume(),
     write(chunk: Buffer, _, done) {
       onData?.(chunk.length);
       // The chunk is freed afterwards. A failure is the call's.
-      call.write({ volume: '', job: '', input: '', chunk: Buffer.from(chunk) }, () => done());
+      requests.write({ volume: '', job: '', input: '', chunk: Buffer.from(chunk) }, () => done());
     },
     final(done) {
-      call.end();
+      requests.end();
       done();
     },
   });
-  const result = new Promise<unknown>((resolve, reject) => {
-    call.on('error', reject).on('data', (reply: FillResponse) => {
-      if (reply.result !== '') resolve(JSON.parse(reply.result));
-      else if (!stream.push(reply.chunk)) call.pause();
-    });
-  }).finally(() => stream.destroy());
-  return { stream, result };
+  const receive = async (): Promise<unknown> => {
+    for await (const reply of client.fill(requests)) {
+      if (reply.result !== '') return JSON.parse(reply.result);
+      const wanted = Promise.withResolvers<void>();
+      resume = wanted.resolve;
+      if (!stream.push(reply.chunk)) await wanted.promise;
+    }
+    throw new Error('the server ended the copy without a result');
+  };
+  return { stream, result: receive().finally(() => stream.destroy()) };
 }
 
 export function copyEnds(

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
 import t from 'tap';
 import { connectFrom } from './connect-from.ts';
 
@@ -12,16 +11,14 @@ function connectWith(t, programs: string[], port: number) {
   const PATH = t.testdir();
   for (const name of programs)
     symlinkSync(execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim(), join(PATH, name));
-  const exec = () => {
-    const call = new PassThrough({ objectMode: true });
-    const write = ({ request }) => {
+  async function* exec(requests) {
+    for await (const { request } of requests) {
       const [program, ...args] = request.value.command;
       const { status, stderr } = spawnSync(program, args, { env: { PATH } });
-      call.push({ response: { $case: 'stderr', value: stderr } });
-      call.push({ response: { $case: 'exit', value: { code: status, message: '' } } });
-    };
-    return Object.assign(call, { write, cancel() {} });
-  };
+      yield { response: { $case: 'stderr', value: stderr } };
+      yield { response: { $case: 'exit', value: { code: status, message: '' } } };
+    }
+  }
   return connectFrom({ exec }, { metadata: {}, spec: { containers: [] } }, '127.0.0.1', port);
 }
 

@@ -1,5 +1,5 @@
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../../client/services.ts';
 import { execIn } from './exec.ts';
 
 /** Each branch ends by itself and sends nothing. BusyBox's small nc has no -z. */

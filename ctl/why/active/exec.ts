@@ -1,5 +1,7 @@
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { ControlClient, ExecResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { ExecRequest } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { requestsAfter } from '../../client/requests.ts';
+import type { ControlClient } from '../../client/services.ts';
 
 /** The OCI runtime's text, which the CRI passes on without a code. */
 const noProgramText = /executable file.* not found/;
@@ -15,9 +17,6 @@ export interface ExecResult {
 
 /** Runs a command in a pod's first container. Rejects if it cannot be started, or does not end in time. */
 export async function execIn(client: ControlClient, { metadata, spec }: Pod, command: string[]): Promise<ExecResult> {
-  const call = client.exec({ deadline: Date.now() + execTimeoutMs });
-  // Hanging up is an error of the call, which nobody waits for any more.
-  call.on('error', () => {});
   const value = {
     namespace: metadata.namespace ?? '',
     pod: metadata.name ?? '',
@@ -26,20 +25,16 @@ export async function execIn(client: ControlClient, { metadata, spec }: Pod, com
     stdin: false,
     tty: false,
   };
-  call.write({ request: { $case: 'start', value } });
+  const requests = requestsAfter<ExecRequest>({ request: { $case: 'start', value } });
   const output = { stdout: '', stderr: '' };
-  try {
-    for await (const { response } of call as unknown as AsyncIterable<ExecResponse>) {
-      if (response?.$case === 'stdout' || response?.$case === 'stderr')
-        output[response.$case] += response.value.toString('latin1');
-      if (output.stdout.length + output.stderr.length > maxOutputBytes) break;
-      if (response?.$case !== 'exit') continue;
-      const { code, message } = response.value;
-      if (message === '') return { code, ...output };
-      throw new Error(noProgramText.test(message) ? `its image has no ${command[0]}` : message);
-    }
-  } finally {
-    call.cancel();
+  for await (const { response } of client.exec(requests, { timeoutMs: execTimeoutMs })) {
+    if (response?.$case === 'stdout' || response?.$case === 'stderr')
+      output[response.$case] += response.value.toString('latin1');
+    if (output.stdout.length + output.stderr.length > maxOutputBytes) break;
+    if (response?.$case !== 'exit') continue;
+    const { code, message } = response.value;
+    if (message === '') return { code, ...output };
+    throw new Error(noProgramText.test(message) ? `its image has no ${command[0]}` : message);
   }
   throw new Error(`${command[0]} did not end`);
 }

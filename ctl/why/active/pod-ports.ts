@@ -1,7 +1,10 @@
-import { status } from '@grpc/grpc-js';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { parseSocketTables } from '../../../daemon/lib/socket-tables.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { grpcStatus, hasStatus } from '../../../daemon/transport/grpc/status.ts';
+import type { PortForwardRequest } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { requestsAfter } from '../../client/requests.ts';
+import type { ControlClient } from '../../client/services.ts';
 import type { ListeningPort } from '../facts.ts';
 import { execIn } from './exec.ts';
 
@@ -21,17 +24,15 @@ export async function listeningPorts(client: ControlClient, pod: Pod): Promise<L
 }
 
 /** Opens one forwarded connection and sends nothing. Rejects if the port cannot be tried. */
-export function acceptsConnection(client: ControlClient, { metadata }: Pod, port: number): Promise<boolean> {
-  const call = client.portForward({ deadline: Date.now() + refusalTimeoutMs });
+export async function acceptsConnection(client: ControlClient, { metadata }: Pod, port: number): Promise<boolean> {
   const value = { namespace: metadata.namespace ?? '', pod: metadata.name ?? '', port };
-  call.write({ request: { $case: 'start', value } });
-  return new Promise<boolean>((resolve, reject) => {
-    call.on('data', () => resolve(true));
-    call.on('status', ({ code }) => code === status.OK && resolve(true));
-    call.on('error', (error: Error & { code?: status }) => {
-      if (error.code === status.DEADLINE_EXCEEDED) resolve(true);
-      else if (refusedText.test(error.message)) resolve(false);
-      else reject(error);
-    });
-  }).finally(() => call.cancel());
+  const requests = requestsAfter<PortForwardRequest>({ request: { $case: 'start', value } });
+  try {
+    for await (const _ of client.portForward(requests, { timeoutMs: refusalTimeoutMs })) break;
+    return true;
+  } catch (error) {
+    if (hasStatus(error, grpcStatus.deadlineExceeded)) return true;
+    if (refusedText.test(errorMessage(error))) return false;
+    throw error;
+  }
 }

@@ -7,7 +7,9 @@ import { connect as connectTls } from 'node:tls';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { openRequest } from '../../../daemon/transport/http/client.ts';
-import type { ControlClient, PortForwardResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { PortForwardRequest } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { requestsAfter } from '../../client/requests.ts';
+import type { ControlClient } from '../../client/services.ts';
 
 /** The container runtime's text: a forwarded connection fails without a code. */
 const hungUpText = /reset by peer|broken pipe/;
@@ -82,24 +84,20 @@ export async function requestAt(address: string, url: URL): Promise<Reply> {
 
 /** Requests `url` of a pod's port through port forwarding. Rejects if the port cannot be forwarded. */
 export async function requestPod(client: ControlClient, { metadata }: Pod, port: number, url: URL): Promise<Reply> {
-  const call = client.portForward();
-  call.write({
-    request: { $case: 'start', value: { namespace: metadata.namespace ?? '', pod: metadata.name ?? '', port } },
-  });
+  const value = { namespace: metadata.namespace ?? '', pod: metadata.name ?? '', port };
+  const requests = requestsAfter<PortForwardRequest>({ request: { $case: 'start', value } });
+  const over = new AbortController();
   const connection = new Duplex({
     read() {},
-    write: (value: Buffer, _, done) => void call.write({ request: { $case: 'data', value } }, () => done()),
+    write: (value: Buffer, _, done) => void requests.write({ request: { $case: 'data', value } }, () => done()),
   });
   let broken: Error | undefined;
-  call.on('data', ({ data }: PortForwardResponse) => connection.push(data));
-  call.on('end', () => connection.push(null));
-  call.on('error', (error) => {
-    broken = error;
-    connection.push(null);
-  });
+  Array.fromAsync(client.portForward(requests, over), ({ data }) => connection.push(data))
+    .catch((error: Error) => (broken = error))
+    .finally(() => connection.push(null));
   const reply = await requestOver(connection, url);
   const failure = reply.status === undefined && reply.certificate === undefined ? broken : undefined;
-  call.cancel();
+  over.abort();
   if (failure !== undefined && !hungUpText.test(failure.message)) throw failure;
   return reply;
 }

@@ -1,11 +1,12 @@
 /** Adds to each cause the change that led to it, and the command that undoes the change. */
-import { status } from '@grpc/grpc-js';
+
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../../daemon/lib/semaphore.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { grpcStatus, hasStatus } from '../../../daemon/transport/grpc/status.ts';
 import { rawText } from '../../client/raw.ts';
+import type { ControlClient } from '../../client/services.ts';
 import type { GetText } from '../../history/pages.ts';
 import { ranked } from '../conclusion.ts';
 import { isFault, isSymptom, isTrouble, keyOfName, type NotChecked, nameOf, type TracedCause } from '../explanation.ts';
@@ -61,12 +62,10 @@ class HistoryReader {
     this.#get = (path) => rawText(client, path, this.#signal);
   }
 
-  #failed(error: { code?: status; details?: string }): void {
+  #failed(error: unknown): void {
     // An object that the caller may not read is reported by its check.
-    if (error.code === status.PERMISSION_DENIED) return;
-    this.failure ??= this.#signal.aborted
-      ? 'the history did not answer in time'
-      : (error.details ?? errorMessage(error));
+    if (hasStatus(error, grpcStatus.permissionDenied)) return;
+    this.failure ??= this.#signal.aborted ? 'the history did not answer in time' : errorMessage(error);
   }
 
   async read(places: readonly Place[]): Promise<void> {

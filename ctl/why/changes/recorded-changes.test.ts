@@ -1,6 +1,6 @@
-import { status } from '@grpc/grpc-js';
 import t from 'tap';
 import { secrets } from '../../../daemon/apimachinery/types/resources.ts';
+import { GrpcError, grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import { readTimeline } from './recorded-changes.ts';
 
 t.test('a user who may not read the earlier values of a Secret still learns which key has changed', async (t) => {
@@ -12,7 +12,7 @@ t.test('a user who may not read the earlier values of a Secret still learns whic
     object: { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'password' }, data: { a } },
   });
   const get = async (path: string): Promise<string> => {
-    if (path.includes('showSecrets')) throw Object.assign(new Error('forbidden'), { code: status.PERMISSION_DENIED });
+    if (path.includes('showSecrets')) throw new GrpcError(grpcStatus.permissionDenied, 'forbidden');
     const changes = [state(1, 'Created', '(hidden)'), state(2, 'Modified', '(hidden, changed in revision 2)')];
     return JSON.stringify({ kind: 'ObjectHistory', changes });
   };

@@ -1,8 +1,7 @@
-import { status } from '@grpc/grpc-js';
 import type { DeletedContents, ObjectState, RecordedChange } from '../../../daemon/apimachinery/balsa/history.ts';
 import { apiVersionOf, type KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { resourcePath } from '../../../daemon/client/resource-path.ts';
-import { hasCode } from '../../client/errors.ts';
+import { grpcStatus, hasStatus } from '../../../daemon/transport/grpc/status.ts';
 import { type FieldChange, fieldChanges } from '../../history/field-changes.ts';
 import { type GetText, historyPages } from '../../history/pages.ts';
 import { asRestored } from '../../undo/index.ts';
@@ -84,7 +83,7 @@ function changesOf(place: Place, previous: ObjectState | undefined, recorded: re
  */
 export const readTimeline = (get: GetText, place: Place): Promise<Timeline> =>
   readPages(get, place, true).catch((error: unknown) => {
-    if (place.resource.kind !== 'Secret' || !hasCode(error, status.PERMISSION_DENIED)) throw error;
+    if (place.resource.kind !== 'Secret' || !hasStatus(error, grpcStatus.permissionDenied)) throw error;
     return readPages(get, place, false);
   });
 

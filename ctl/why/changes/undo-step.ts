@@ -1,6 +1,7 @@
 /** The step that takes a change back. */
+
 import { releaseNameAnnotation } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
-import type { ControlClient } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { ControlClient } from '../../client/services.ts';
 import { typedName } from '../../objects/objects.ts';
 import { planUndo, undoApi } from '../../undo/index.ts';
 import { refusalText } from '../dry-run.ts';

@@ -74,6 +74,9 @@ export class GrpcChannel implements Channel {
 
   /** Throws if the certificates or the key cannot be used. */
   constructor({ target, tls, maxReplyBytes, settings }: ChannelOptions) {
+    // grpc-js would log a proxy's failure, which the caller reports.
+    if (settings?.['grpc.http_connect_target'] && process.env['GRPC_VERBOSITY'] === undefined)
+      grpc.setLogVerbosity(grpc.logVerbosity.NONE);
     this.#channel = new grpc.Channel(typeof target === 'string' ? target : anyOf(target), credentialsOf(tls), {
       // grpc-js would send even loopback traffic to `https_proxy` or `http_proxy`.
       'grpc.enable_http_proxy': 0,

@@ -10,6 +10,7 @@ import { traceObject } from '../../../ctl/trace/trace.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { startingWith } from '../../../daemon/lib/testing/starting-with.ts';
+import { GrpcError, grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
@@ -138,12 +139,13 @@ t.test('trace follows the last scaling, to a pod that it created', async (t) => 
 });
 
 t.test('trace of a deleted pod, and for a user who may read only pods', async (t) => {
-  const client = connect({ kubeconfig: cluster.kubeconfigPath });
-  t.teardown(() => client.close());
+  using client = connect({ kubeconfig: cluster.kubeconfigPath });
   const [{ metadata }] = await cluster.get('pods');
   const reference = { resource: 'pod', name: metadata.name, namespace: '' };
   const onlyPods = (path: string) =>
-    /\/namespaces\/default\/(?!pods)/.test(path) ? Promise.reject({ code: 7 }) : rawText(client, path);
+    /\/namespaces\/default\/(?!pods)/.test(path)
+      ? Promise.reject(new GrpcError(grpcStatus.permissionDenied, ''))
+      : rawText(client, path);
   const restricted = await traceObject(onlyPods, reference);
   t.equal(names(restricted), 'create schedule admit sandbox start ready');
   t.match(restricted.notes.join(), 'you may not read events');

@@ -1,4 +1,5 @@
 // balsactl is the same user as kubectl with the same kubeconfig, and `balsactl access` writes kubeconfigs for both.
+
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -11,11 +12,11 @@ import t from 'tap';
 import { WebSocket } from 'ws';
 import { parse, stringify } from 'yaml';
 import { connect } from '../../../ctl/client/connection.ts';
-import { messageOf } from '../../../ctl/client/errors.ts';
 import { whoAmI } from '../../../ctl/client/who-am-i.ts';
 import { subprotocol } from '../../../ctl/console/protocol.ts';
 import { write as writeObject } from '../../../ctl/objects/objects.ts';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { root } from '../../docs/pages.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
 import { eventually } from '../../harness/test-node.ts';
@@ -84,12 +85,12 @@ const pluginRuns = (): unknown[] =>
 /** Returns the user with its groups, or the error's message. */
 async function userOfBalsactl(kubeconfig: string): Promise<unknown> {
   try {
-    const client = connect({ kubeconfig });
+    using client = connect({ kubeconfig });
     const path = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
-    const review = await writeObject(client, 'POST', path, { status: undefined }).finally(() => client.close());
+    const review = await writeObject(client, 'POST', path, { status: undefined });
     return review.status.userInfo;
   } catch (error) {
-    return messageOf(error);
+    return errorMessage(error);
   }
 }
 const adminName = JSON.parse((await kubectl('auth whoami -o json')).out).status.userInfo.username;
@@ -177,14 +178,13 @@ t.test("proxy-url leads to the API's port", async (t) => {
 t.test('one client outlives a refused token, an expired certificate and a failed login', async (t) => {
   const give = (status: object) => writeFileSync(at('reply'), reply(status));
   give({ token: 'revoked' });
-  const client = connect({ kubeconfig: kubeconfigWith(annPlugin({ command: 'cat', args: [at('reply')] })) });
-  t.teardown(() => client.close());
+  using client = connect({ kubeconfig: kubeconfigWith(annPlugin({ command: 'cat', args: [at('reply')] })) });
   await t.rejects(whoAmI(client), /refuses the token.*the exec plugin cat gave/s);
   give({ ...adminPair, expirationTimestamp: new Date() });
   t.equal(await whoAmI(client), adminName);
 
   const becomes = (outcome: RegExp) =>
-    eventually(String(outcome), async () => outcome.test(await whoAmI(client).catch(messageOf)));
+    eventually(String(outcome), async () => outcome.test(await whoAmI(client).catch(errorMessage)));
   give({ token: bobToken, expirationTimestamp: new Date() });
   await becomes(/^bob$/);
   give({});
@@ -194,14 +194,14 @@ t.test('one client outlives a refused token, an expired certificate and a failed
 });
 
 t.test('a support bundle logs in once, and hides the token', async (t) => {
-  const client = connect({ kubeconfig: cluster.kubeconfigPath });
+  using client = connect({ kubeconfig: cluster.kubeconfigPath });
   const event = {
     metadata: { name: 'quote' },
     involvedObject: { namespace: 'default' },
     type: 'Warning',
     message: `saw ${annToken} here`,
   };
-  await writeObject(client, 'POST', '/api/v1/namespaces/default/events', event).finally(() => client.close());
+  await writeObject(client, 'POST', '/api/v1/namespaces/default/events', event);
   const before = pluginRuns().length;
   await balsactl(
     `support-bundle bundle.tgz --data-dir ${at('none')} --run-dir ${at('none')}`,

@@ -240,8 +240,7 @@ t.test("a workload's logs end with the run that matters, and stderr names it", a
     err: 'An earlier Job has failed: balsactl logs job/nightly-1 -n default',
   });
 
-  const client = connect({});
-  t.teardown(() => client.close());
+  using client = connect({});
   const { isOfLaterJob, later } = await podsOfWorkload(client, 'cronjob/nightly', '');
   const kept = (job: string, year: number) => ({ controller: `Job/${job}`, finishedAt: `${year}-01-01T00:00:00Z` });
   t.strictSame(
@@ -265,8 +264,7 @@ t.test("a workload's logs end with the run that matters, and stderr names it", a
 });
 
 t.test("exec, attach and port-forward choose a workload's pod", async (t) => {
-  const client = connect({});
-  t.teardown(() => client.close());
+  using client = connect({});
   t.equal(await choosePod(client, 'sts/db', ''), 'db-0');
   await t.rejects(choosePod(client, 'svc/kubernetes', ''), /selects no pods/);
 });

@@ -11,6 +11,7 @@ import { applyUndo, planUndo, undoApi } from '../../../ctl/undo/index.ts';
 import { crdOf, customKind } from '../../../daemon/apimachinery/testing/custom-kind.ts';
 import * as descriptors from '../../../daemon/apimachinery/types/resources.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
+import { GrpcError, grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
 import { type Command, onTerminal } from '../../harness/terminal.ts';
@@ -22,7 +23,7 @@ const directory = t.testdir();
 const cluster = await startCluster();
 const control = connect({ kubeconfig: cluster.kubeconfigPath });
 t.teardown(() => {
-  control.close();
+  control[Symbol.dispose]();
   return cluster.stop();
 });
 const api = undoApi(control);
@@ -222,7 +223,10 @@ t.test('a claim gets its retained volume, and says when the data is gone', async
   await t.rejects(plan('pv/disk'), /would delete its data/);
   const tenant = {
     ...api,
-    get: (path) => (path.includes('/persistentvolumes/') ? Promise.reject({ code: 7 }) : api.get(path)),
+    get: (path) =>
+      path.includes('/persistentvolumes/')
+        ? Promise.reject(new GrpcError(grpcStatus.permissionDenied, ''))
+        : api.get(path),
   };
   t.match((await plan('pvc/data', undefined, tenant)).preview.notes, [/not readable with your rights/]);
   t.match(await undo('pvc/data'), /^.*gets persistentvolume\/disk again.*$/);
@@ -271,12 +275,14 @@ t.test('a namespace comes back with its contents, also if the undo is cut off af
   for (let round = 0; round <= preview.changes.length; round++) {
     let isCut = false;
     const write = async (path, body) => {
-      if (isCut) throw Object.assign(new Error('cut off'), { code: 14 });
+      if (isCut) throw new GrpcError(grpcStatus.unavailable, 'cut off');
       const stored = await api.write(path, body);
       isCut = stored.metadata.resourceVersion !== body.metadata.resourceVersion;
       return stored;
     };
-    await apply(await plan('namespace/shop'), { ...api, write }).catch(({ code }) => t.equal(code, 14));
+    await apply(await plan('namespace/shop'), { ...api, write }).catch(({ status }) =>
+      t.equal(status, grpcStatus.unavailable),
+    );
   }
   t.same((await plan('namespace/shop')).preview.changes, []);
   t.has(await cluster.get('secret/password', shop), {

@@ -41,7 +41,7 @@ const directory = t.testdir({
 const cluster = await startCluster({ nodes: testNodes, config: { pluginDir: join(directory, 'plugins') } });
 const control = connect({ kubeconfig: cluster.kubeconfigPath });
 t.teardown(() => {
-  control.close();
+  control[Symbol.dispose]();
   return cluster.stop();
 });
 
@@ -290,7 +290,7 @@ await t.test('a name without a type, and a mistyped name', async (t) => {
     ['pod', 'big', 'pod/big -n each-node-refuses'],
     ['namespaces', 'selector-tpyo', 'namespace/selector-typo'],
   ])
-    await t.rejects(about(resource, name), { code: 5, details: `did you mean: balsactl why ${meant}` });
+    await t.rejects(about(resource, name), { status: 5, message: `did you mean: balsactl why ${meant}` });
 });
 
 await t.test('every command that it suggests runs, and each that changes something heals its object', async (t) => {
@@ -326,7 +326,7 @@ await t.test('every command that it suggests runs, and each that changes somethi
     await setups[name].reconcile?.(placeOf(name));
     const found = await ask(name, setups[name]).catch((error) => error);
     const isHealed = found.verdict === 'healthy' && !(name in healthy && found.causes.length > 0);
-    if (isHealed || (setups[name].causes[0] === 'Finalizer' && /not found/.test(found.details))) return true;
+    if (isHealed || (setups[name].causes[0] === 'Finalizer' && /not found/.test(found.message))) return true;
     // A controller that was refused for minutes backs off for minutes. Any change of its object makes it try again now.
     for (const { objects } of found.causes?.filter(({ id }) => id === 'CreateFailed') ?? []) {
       const resource = Object.values(resources).find(({ kind }) => kind === objects[0].kind);

@@ -6,7 +6,6 @@ import { dirname, join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { call } from '../../../ctl/client/call.ts';
 import { connect } from '../../../ctl/client/connection.ts';
 import { causesText, findCauses } from '../../../ctl/status/causes.ts';
 import { why } from '../../../ctl/why/index.ts';
@@ -395,14 +394,9 @@ await t.test('delete spares a successor of the same name, and wants the name of 
   await cluster.apply(widget('small', {}));
   await press('Delete', dialog);
   await dialog.getByText('another object has taken its name').waitFor();
-  const client = connect({ kubeconfig: cluster.kubeconfigPath });
-  t.teardown(() => client.close());
+  using client = connect({ kubeconfig: cluster.kubeconfigPath });
   const request = { resource: 'widgets', ...inShop, name: 'small', labelSelector: '', uid: 'earlier' };
-  await t.rejects(
-    call((done) => client.delete(request, done)),
-    /UID in the precondition/,
-    'the server checks too',
-  );
+  await t.rejects(client.delete(request), /UID in the precondition/, 'the server checks too');
   await visit('object/Namespace/-/shop');
   await page.getByRole('heading', { name: 'shop' }).waitFor();
   await press('Delete');
@@ -463,7 +457,7 @@ await t.test('status and the overview give the cause that why gives', async (t) 
   await cluster.apply({ ...unsettled, spec: { ...unsettled.spec, replicas: 2 } });
   const isOurs = ({ name }) => name.startsWith('unsettled');
   const unhealthyPods = await eventually('status names both pods', async () => {
-    const found = (await call((done) => control.status({}, done))).unhealthyPods.filter(isOurs);
+    const found = (await control.status({})).unhealthyPods.filter(isOurs);
     return found.length === 2 && found;
   });
   const { causes } = await why(control, { resource: 'deployments', name: 'unsettled', ...inShop });

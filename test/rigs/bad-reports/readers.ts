@@ -146,7 +146,7 @@ function* leader({ observe, http }: Cluster): Generator<Check> {
 function* consoleData({ kubeconfig }: Cluster, asked: readonly Target[], stopped: AbortSignal): Generator<Check> {
   const flags = { kubeconfig };
   const client = connect(flags);
-  stopped.addEventListener('abort', () => client.close());
+  stopped.addEventListener('abort', () => client[Symbol.dispose]());
   const scope = { only: undefined, fallback: 'default' };
   const calls = callsOf({ control: client } as Parameters<typeof callsOf>[0]);
   const sound = (name: string, read: () => Promise<unknown>): Check => [
