@@ -236,7 +236,3 @@ export const findConnectionFault = (
       "it is valid by this host's clock, so the server's clock is wrong, or its CAs were rotated";
     return { kind: 'client-refused', cause: `the server refuses the credential: ${problem}` };
   });
-
-/** Whether a verified HTTP/2 server accepts a client that has no certificate. */
-export const acceptsAnyClient = async ({ client: _, ...target }: ProbeTarget): Promise<boolean> =>
-  (await probing(defaultTimeoutMs, async (signal) => (await greets(target, signal)) && !signal.aborted)) === true;
