@@ -22,7 +22,7 @@ export function apiAddressOf(url: string, controlPort = defaultControlPort): Add
 
 const defaultAddress = (host: string): Address => ({ host, port: defaultApiPort, controlPort: defaultControlPort });
 
-/** compat(0.6.0): While it waits for a quorum, a server of that release answers only at its control port. */
+/** A test cluster answers only at its control port, and so does a server of 0.6.0 while it waits for a quorum. */
 export const withControlPorts = (addresses: readonly Address[]): Address[] => [
   ...addresses,
   ...addresses.flatMap(({ host, controlPort: port }) => (port === undefined ? [] : { host, port })),
