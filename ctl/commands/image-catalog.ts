@@ -7,9 +7,8 @@ import type { ConfigMap, Node } from '../../daemon/apimachinery/types/core-v1.ts
 import { type ArchiveBuild, buildsInArchive } from '../../daemon/kubelet/images/archive-index.ts';
 import { readArchiveFiles } from '../../daemon/kubelet/images/import-archive.ts';
 import { fullImageName } from '../../daemon/kubelet/images/reference.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { isNotFound } from '../client/errors.ts';
+import { isAlreadyExists, isNotFound } from '../client/errors.ts';
 import { rawJson } from '../client/raw.ts';
 import { serverTime } from '../client/server-clock.ts';
 import type { ControlClient, ImagesClient } from '../client/services.ts';
@@ -65,7 +64,7 @@ export async function recordBuilds(
     await write(client, 'POST', `/api/v1/namespaces/${catalog.namespace}/configmaps`, first).catch(
       (failure: unknown) => {
         // Another import has created the catalog meanwhile.
-        if (!hasStatus(failure, grpcStatus.aborted)) throw failure;
+        if (!isAlreadyExists(failure)) throw failure;
         return merge(client, entries);
       },
     );

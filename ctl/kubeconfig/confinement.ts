@@ -8,6 +8,7 @@ import { runtimeclasses } from '../../daemon/apimachinery/types/resources.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { isAlreadyExists } from '../client/errors.ts';
 import { rawJson, rawText } from '../client/raw.ts';
 import type { ControlClient } from '../client/services.ts';
 import { parseIfFound, write } from '../objects/objects.ts';
@@ -105,7 +106,7 @@ async function refuseSystemPriorities(client: ControlClient, namespace: string):
     if ((await parseIfFound(rawText(client, `${path}/${quotaName}`))) !== undefined) return undefined;
     return await write(client, 'POST', path, quota);
   } catch (error) {
-    if (hasStatus(error, grpcStatus.permissionDenied, grpcStatus.alreadyExists)) return undefined;
+    if (hasStatus(error, grpcStatus.permissionDenied) || isAlreadyExists(error)) return undefined;
     throw error;
   }
 }

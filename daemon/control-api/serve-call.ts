@@ -31,7 +31,8 @@ interface ServeOptions {
 }
 
 function statusOfFailure(error: unknown, logger: Logger): CallStatus {
-  if (error instanceof ApiError) return { status: grpcStatusOf(error).code, message: error.message };
+  if (error instanceof ApiError)
+    return { status: grpcStatusOf(error).code, message: error.message, reason: error.reason };
   if (error instanceof GrpcError || error instanceof StoreError)
     return { status: grpcStatus.failedPrecondition, message: error.message.replace(/^etcdserver: /, '') };
   logger.error({ err: error }, 'a control call failed');

@@ -1,8 +1,9 @@
 // Calls of bytes over grpc-js, which resolves names, chooses among addresses and reconnects. service-client.ts adds the types.
+
 import { checkServerIdentity } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import { anyOf, type TargetAddress } from './any-address.ts';
-import { GrpcError, grpcStatus } from './status.ts';
+import { GrpcError, grpcStatus, reasonTrailer } from './status.ts';
 
 export type CallHeaders = Readonly<Record<string, string | readonly string[]>>;
 
@@ -150,7 +151,12 @@ export class GrpcChannel implements Channel {
         if (outcome === undefined && replies.push(reply) < readAhead) call.startRead();
         wakeReader();
       },
-      onReceiveStatus: ({ code, details }) => end(code === grpc.status.OK ? undefined : new GrpcError(code, details)),
+      onReceiveStatus: ({ code, details, metadata }) =>
+        end(
+          code === grpc.status.OK
+            ? undefined
+            : new GrpcError(code, details, metadata.get(reasonTrailer)[0]?.toString()),
+        ),
     });
     signal?.addEventListener('abort', abort);
     try {

@@ -2,7 +2,7 @@ import { errorCode } from '../http2/frames.ts';
 import { encodeHeaders } from '../http2/hpack.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import { frame, Unframer } from './framing.ts';
-import { type CallStatus, encodeMessage, GrpcError, grpcStatus } from './status.ts';
+import { type CallStatus, encodeMessage, GrpcError, grpcStatus, reasonTrailer } from './status.ts';
 
 /** What a queued message costs besides its bytes. Without it, empty messages would be free. */
 const messageOverheadBytes = 256;
@@ -73,7 +73,7 @@ export class ServerCall implements StreamHandler {
   }
 
   /** Ends the call, and frees its buffers. A client that is behind gets a reset, because it may never read on. */
-  end({ status, message }: CallStatus): void {
+  end({ status, message, reason = '' }: CallStatus): void {
     if (this.signal.aborted) return;
     this.#unframer = undefined;
     this.#messages = [];
@@ -83,7 +83,12 @@ export class ServerCall implements StreamHandler {
     if (this.#isClosed) return;
 
     const start = Buffer.from(message.slice(0, maxStatusBytes)).toString('utf8', 0, maxStatusBytes);
-    const trailers = { 'grpc-status': status, 'grpc-message': encodeMessage(start) };
+    const trailers = {
+      'grpc-status': status,
+      'grpc-message': encodeMessage(start),
+      // A webhook may give any text as the reason.
+      ...(/^\w{1,64}$/.test(reason) && { [reasonTrailer]: reason }),
+    };
     if (this.unsentBytes > 0) this.#stream.reset(errorCode.enhanceYourCalm);
     else this.#stream.end(encodeHeaders(this.#stream.isAnswered ? trailers : { ...responseFields(), ...trailers }));
   }

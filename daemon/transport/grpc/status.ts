@@ -25,9 +25,11 @@ export const grpcStatus = {
 export class GrpcError extends Error {
   override readonly name = 'GrpcError';
   readonly status: number;
-  constructor(status: number, message: string) {
+  readonly reason: string | undefined;
+  constructor(status: number, message: string, reason?: string) {
     super(message);
     this.status = status;
+    this.reason = reason;
   }
 }
 
@@ -38,7 +40,11 @@ export const hasStatus = (error: unknown, ...statuses: readonly number[]): boole
 export interface CallStatus {
   readonly status: number;
   readonly message: string;
+  /** The reason of a Kubernetes Status, such as `AlreadyExists`. Several reasons share one status. */
+  readonly reason?: string | undefined;
 }
+
+export const reasonTrailer = 'kubernetes-reason';
 
 export function statusOf(error: unknown): CallStatus {
   if (error instanceof GrpcError) return { status: error.status, message: error.message };

@@ -12,6 +12,7 @@ import t from 'tap';
 import { WebSocket } from 'ws';
 import { parse, stringify } from 'yaml';
 import { connect } from '../../../ctl/client/connection.ts';
+import { isAlreadyExists } from '../../../ctl/client/errors.ts';
 import { whoAmI } from '../../../ctl/client/who-am-i.ts';
 import { subprotocol } from '../../../ctl/console/protocol.ts';
 import { write as writeObject } from '../../../ctl/objects/objects.ts';
@@ -173,6 +174,18 @@ t.test("proxy-url leads to the API's port", async (t) => {
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   t.match(await userOfBalsactl(kubeconfigWith({ token: annToken }, { 'proxy-url': url })), { username: 'ann' });
   t.same(asked, [host]);
+});
+
+t.test('a name that is taken is told from a conflict', async (t) => {
+  using client = connect({ kubeconfig: cluster.kubeconfigPath });
+  const path = '/api/v1/namespaces/default/configmaps';
+  const taken = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'taken' } };
+  const first = await writeObject(client, 'POST', path, taken);
+  await writeObject(client, 'PUT', `${path}/taken`, { ...first, data: { a: 'b' } });
+
+  t.ok(await writeObject(client, 'POST', path, taken).then(() => false, isAlreadyExists));
+  const conflict = await writeObject(client, 'PUT', `${path}/taken`, first).catch((error) => error);
+  t.strictSame([conflict.reason, isAlreadyExists(conflict)], ['Conflict', false]);
 });
 
 t.test('one client outlives a refused token, an expired certificate and a failed login', async (t) => {
