@@ -2,8 +2,7 @@ import t from 'tap';
 import { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { readJudgement, serversOf } from './servers.ts';
 
-const answering = (reply: object) =>
-  ({ status: (...args: unknown[]) => (args.at(-1) as (error: null, reply: object) => void)(null, reply) }) as never;
+const answering = (reply: object) => ({ status: async () => reply }) as never;
 
 t.test("the overview has status's problems and warnings, apart from those that it finds itself", async (t) => {
   const problem = (id: string, rule: string, level: string) => ({
