@@ -89,6 +89,16 @@ t.test("a pod's claims with different standbys are named, and brought together",
   t.equal((await about('wal')).misplaced, undefined);
 });
 
+t.test('two lasting warnings of one volume are each sent once', async (t) => {
+  const full = (name) => ({ annotations: freeSpace(name, 0) });
+  const cluster = new ReplicatingCluster({ a: {}, b: full('b'), c: full('c') });
+  await startApart(t, cluster);
+  await cluster.setConditions('a', verdict('MachineUnreachable'));
+  for (let round = 0; round < 20; round++) await cluster.advance(15);
+  t.match(cluster.events.join(), /FailoverBlocked.*FailoverLimited/);
+  t.strictSame(cluster.events, [...new Set(cluster.events)]);
+});
+
 t.test('different standbys meet on the node that has room, and stay while neither has', async (t) => {
   const full = (name) => ({ annotations: freeSpace(name, 0) });
   const cluster = new ReplicatingCluster({ a: {}, b: full('b'), c: full('c') });

@@ -59,7 +59,8 @@ export class VolumeSync {
   readonly #context: SyncContext;
   /** Why the volume needs a new copy, and since when this leader has seen that. */
   #copyNeed = { state: '', since: 0 };
-  #lastWarning: { readonly message: string; readonly at: number } | undefined;
+  /** The last warning of each reason, since several states can last at once. */
+  readonly #lastWarnings = new Map<string, { readonly message: string; readonly at: number }>();
   #secretCheckedFor: string | undefined;
 
   constructor(context: SyncContext) {
@@ -241,8 +242,9 @@ export class VolumeSync {
   /** For a state that lasts. Repeats would use up the claim's share of events. */
   #warn(volume: PersistentVolume, reason: string, message: string): void {
     const at = this.#context.clock.elapsed();
-    if (this.#lastWarning?.message === message && at - this.#lastWarning.at < repeatWarningMs) return;
-    this.#lastWarning = { message, at };
+    const last = this.#lastWarnings.get(reason);
+    if (last?.message === message && at - last.at < repeatWarningMs) return;
+    this.#lastWarnings.set(reason, { message, at });
     this.#event(volume, 'Warning', reason, message);
   }
 
