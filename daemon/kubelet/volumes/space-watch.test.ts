@@ -28,7 +28,7 @@ function watched({ space = { of: 'volume' } as Space, mounted = {}, mount = {}, 
   const watch = new SpaceWatch({
     pods: () => [worker as never],
     driverUsage: async () => [{ podUid: 'uid', volume: 'data', claim: undefined, ...(await measure()) }],
-    spaceOf: async () => space,
+    spaceOf: () => measure().then(() => space),
     measure,
     logger: createLogger('test', 'error'),
   });
@@ -80,6 +80,8 @@ t.test('a directory on a shared disk is reported as that disk', async (t) => {
   const { reasonAt, watch } = watched({ space: { of: 'disk', path: '/mnt/big' } });
   t.equal(await reasonAt(free(50)), undefined);
   t.match(watch.fillingDisks, [{ path: '/mnt/big', lacksInodes: false }]);
+  await reasonAt(undefined);
+  t.equal(watch.fillingDisks.length, 1, 'also while it does not answer');
   await reasonAt(free(500));
   t.strictSame(watch.fillingDisks, []);
 });

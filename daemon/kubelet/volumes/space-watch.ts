@@ -58,6 +58,7 @@ function isWritten({ spec }: Pod, { name, persistentVolumeClaim }: Volume, mount
 export class SpaceWatch {
   readonly #options: Required<SpaceWatchOptions>;
   #disks = new Map<string, SpaceShortage | undefined>();
+  readonly #lastSpaces = new WeakMap<MountedVolume, Space>();
 
   constructor(options: SpaceWatchOptions) {
     this.#options = { measure: (path) => fileSystemUsage(path, filesAt(path)), ...options };
@@ -70,7 +71,7 @@ export class SpaceWatch {
     );
   }
 
-  /** A volume that cannot be measured now keeps its condition. */
+  /** A volume or disk that cannot be measured now keeps its state. */
   async check(): Promise<void> {
     const { pods, driverUsage, spaceOf, measure, logger } = this.#options;
     const disks = new Set<string>();
@@ -82,7 +83,9 @@ export class SpaceWatch {
         ofDrivers ??= driverUsage();
         return (await ofDrivers).find(({ podUid, volume }) => podUid === uidOf(pod) && volume === name);
       }
-      const space = await spaceOf(mounted);
+      const space = (await spaceOf(mounted).catch(unmeasured)) ?? this.#lastSpaces.get(mounted);
+      if (space === undefined) return undefined;
+      this.#lastSpaces.set(mounted, space);
       if (space.of === 'disk') disks.add(space.path);
       return space.of === 'volume' ? measure(mounted.path) : {};
     };
