@@ -17,14 +17,17 @@ const commonVariables = /^(PATH|LD_LIBRARY_PATH|TZ)$/;
 /** No child gets balsad's options, which include the join token, nor Node's options or systemd's sockets. */
 const withheldVariables = /^(BALSA_|NODE_OPTIONS$|NODE_V8_COVERAGE$|NOTIFY_SOCKET$|WATCHDOG_)/;
 
-/** Starts a long-lived child in a session of its own, where a Ctrl-C for balsad does not reach it. */
-export function spawnChild(command: Command, stdio: StdioOptions): ChildProcess {
-  const { program, args, argv0 = program, cwd = '/', variables } = command;
+export function environmentFor({ variables, env }: Command): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) => (commonVariables.test(name) || variables?.test(name)) && !withheldVariables.test(name),
   );
-  const env = { ...Object.fromEntries(inherited), ...command.env };
-  return spawn(program, args, { argv0, cwd, stdio, detached: true, env });
+  return { ...Object.fromEntries(inherited), ...env };
+}
+
+/** Starts a long-lived child in a session of its own, where a Ctrl-C for balsad does not reach it. */
+export function spawnChild(command: Command, stdio: StdioOptions): ChildProcess {
+  const { program, args, argv0 = program, cwd = '/' } = command;
+  return spawn(program, args, { argv0, cwd, stdio, detached: true, env: environmentFor(command) });
 }
 
 /** The subshell waits for the end of standard input, and then kills the process group. */

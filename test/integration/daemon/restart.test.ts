@@ -89,7 +89,7 @@ await t.test('pods live through an orderly stop and are adopted by the next star
   writeFileSync(join(gate, 'go'), '');
   await eventually('a pod writes more than a pipe holds while balsad is stopped', () => existsSync(join(gate, 'done')));
   await node.start();
-  t.not(containerd(), earlier, 'the start has restarted containerd');
+  t.equal(containerd(), earlier, 'containerd runs on, as nothing of it has changed');
   await eventually('its log is whole', async () => (await node.kubectl(['logs', 'writer', '--tail=1'])) === '100000\n');
   await node.kubectl(['delete', 'pod', 'writer']);
   await eventually('its container has gone', async () => (await runningContainers()).length === 3);
@@ -98,6 +98,12 @@ await t.test('pods live through an orderly stop and are adopted by the next star
     /survivor +3\/3 /.test(await node.kubectl(['get', 'deployment', 'survivor'])),
   );
   t.ok(ready);
+
+  await node.stop();
+  mkdirSync(join(node.dataDir, 'containerd/config.toml.d'), { recursive: true });
+  writeFileSync(join(node.dataDir, 'containerd/config.toml.d/log.toml'), '[debug]\nlevel = "warn"\n');
+  await node.start();
+  t.not(containerd(), earlier, 'a new configuration restarts containerd');
   t.same(
     (await runningContainers()).map(({ id }) => id).sort(),
     before.map(({ id }) => id).sort(),

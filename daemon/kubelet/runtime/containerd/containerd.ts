@@ -6,7 +6,6 @@ import { shareMounts } from '../../../host/mount-table.ts';
 import { argv } from '../../../lib/argv.ts';
 import { isInUserNamespace } from '../../../lib/id-maps.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { environmentOf } from '../../../lib/processes.ts';
 import { isDiskFull, replaceFile } from '../../../lib/replace-file.ts';
 import { runProgram } from '../../../lib/run-program.ts';
 import { recordedPid, type Service } from '../../../lib/supervisor/service.ts';
@@ -32,17 +31,19 @@ import {
   hostNetnsDirectory,
   linkSocket,
   removeSocketNames,
+  type SocketNames,
   socketNamesOf,
   unlinkSocket,
   usesHostNetnsDirectory,
 } from './paths.ts';
-import { pullEnvironment, pullVariables } from './pull-environment.ts';
+import { pullEnvironment } from './pull-environment.ts';
 import { endStuckShims, silentShims } from './shims/before-containerd-starts.ts';
 import { exitCodesDirectory, savingExitCodes } from './shims/exit-codes.ts';
 import { unpinSockets } from './shims/pin-socket.ts';
 import { endShim, findShims, removeStrayShims } from './shims/stray-shims.ts';
 import { leaveLauncher } from './shipped-crun.ts';
 import { containerdStartError } from './start-error.ts';
+import { hasStartedWith, startDigest, startRecord } from './start-record.ts';
 import { reportUnknownKeys } from './unknown-keys.ts';
 
 export interface ContainerdOptions {
@@ -75,9 +76,7 @@ export interface Containerd {
   readonly socket: string;
   /** Why the configuration, the drop-in files or some of their keys are not in effect. */
   readonly problem: string | undefined;
-  /**
-   * Leaves containerd running while it has pods: it reads their output, and they would block without it. The next start restarts it.
-   */
+  /** Leaves containerd running while it has pods: it reads their output, and they would block without it. */
   stop(): Promise<void>;
   /** Ends containerd. Containers live on under their shims, unless `removePods` is set. */
   end(options?: { removePods: boolean }): Promise<void>;
@@ -107,13 +106,13 @@ function isNearlyFull(directory: string): boolean {
   return (blocks > 0 && bavail * bsize < 1024 * 1024) || (files > 0 && ffree < 64);
 }
 
-/** Returns whether the file has changed, and its text without the drop-ins. */
+/** Returns the configuration without the drop-ins. */
 async function writeConfig(
   options: ContainerdOptions,
   configFile: string,
   socket: string,
   dropIns: DropIns,
-): Promise<{ hasChanged: boolean; base: string }> {
+): Promise<string> {
   const version = runProgram(options.binary ?? 'containerd', argv`--version`).then(
     ({ stdout }) => stdout,
     () => '', // Its start says why it does not run.
@@ -158,7 +157,7 @@ async function writeConfig(
   const config = withoutDeprecatedKeys(hasDropIns ? await mergeDropIns(base, dropIns) : base, await version);
   try {
     // The file is private, because it may hold a registry's password.
-    return { hasChanged: replaceFile(configFile, config, 0o600), base };
+    replaceFile(configFile, config, 0o600);
   } catch (error) {
     // Without containerd nobody could evict the pod that filled the disk.
     if (!isDiskFull(error) || !existsSync(configFile)) throw error;
@@ -166,46 +165,17 @@ async function writeConfig(
       { err: error },
       'the disk is full: containerd keeps its previous configuration until balsad restarts',
     );
-    return { hasChanged: false, base };
   }
+  return base;
 }
 
-function hasOurPullVariables(pid: number): boolean {
-  const [environment, wanted] = [environmentOf(pid), pullEnvironment(process.env)];
-  return pullVariables.every(
-    (name) => environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) === wanted[name],
-  );
-}
-
-/** A restart of balsad is also one of containerd, which then takes a new program, environment and CA certificates. */
-const restartRequestOf = ({ dataDir, runDir }: ContainerdOptions): string =>
-  join(containerdStateDir(dataDir, runDir), 'restart');
-
-const requestRestart = (options: ContainerdOptions): Promise<void> =>
-  writeFile(restartRequestOf(options), '').catch((err: unknown) =>
-    options.logger.warn({ err }, 'the next start will adopt containerd instead of restarting it'),
-  );
-
-/** Returns the containerd that an earlier balsad has left, unless it is to be restarted. */
-async function earlierToKeep(
-  options: ContainerdOptions,
-  pid: number | undefined,
-  hasNewConfig: boolean,
-): Promise<{ pid: number; problem?: string } | undefined> {
-  if (pid === undefined) return undefined;
-  const { dataDir, runDir, hasKubelet, logger } = options;
-  const hasOurVariables = hasOurPullVariables(pid);
-  const isCurrent = hasOurVariables && !existsSync(restartRequestOf(options));
-  if (!hasNewConfig && (isCurrent || isNearlyFull(join(dataDir, 'containerd')))) return { pid };
-
+/** For a containerd that has outdated settings. Returns the problem to report if it cannot be restarted now. */
+async function whyNoRestart({ dataDir, hasKubelet }: ContainerdOptions, socket: string): Promise<string | undefined> {
+  if (isNearlyFull(join(dataDir, 'containerd'))) return 'its disk is full: make room, and restart balsad';
   // A restart would kill the containers of a shim that is only slow, and keep the node NotReady for one that is stuck.
-  const shims = hasKubelet ? await silentShims(join(containerdStateDir(dataDir, runDir), 'containerd.sock')) : [];
+  const shims = hasKubelet ? await silentShims(socket) : [];
   if (shims.length === 0) return undefined;
-  logger.warn({ shims }, 'a containerd shim does not answer, so containerd is not restarted this time');
-  await requestRestart(options);
-  if (!hasNewConfig && hasOurVariables) return { pid };
-  const cause = `a shim (process ${shims.join(', ')}) did not answer when balsad started`;
-  return { pid, problem: `containerd keeps its previous settings, because ${cause}: restart balsad again` };
+  return `a shim (process ${shims.join(', ')}) did not answer when balsad started: restart balsad again`;
 }
 
 async function answers(socket: string): Promise<boolean> {
@@ -219,6 +189,21 @@ async function answers(socket: string): Promise<boolean> {
     runtime.close();
   }
 }
+
+async function linkIfReady(socket: string, names: SocketNames | undefined, logger: Logger): Promise<boolean> {
+  if (!(await answers(socket))) return false;
+  await linkSocket(socket, names).catch((err: unknown) =>
+    logger.warn({ err }, "cannot link containerd's socket to where add-ons look for it"),
+  );
+  return true;
+}
+
+const serviceOf = (configFile: string, state: string): Service => ({
+  name: 'containerd',
+  matches: (words) => words.at(-2) === '--config' && words.at(-1) === configFile,
+  pidFile: join(state, 'containerd.pid'),
+  gracefulStop: { signal: 'SIGTERM', timeoutMs: 10_000 },
+});
 
 /** As `ip netns add` would later. Its mount over a directory that is not shared keeps the namespaces in it from being removed. */
 async function shareNetnsDirectory({ dataDir, runDir, logger }: ContainerdOptions): Promise<void> {
@@ -242,8 +227,8 @@ async function prepareSecurityModules({ selinux, logger }: ContainerdOptions): P
 
 /**
  * Runs a containerd of our own, beside any the host has: own root, state, socket and configuration. One that an earlier
- * `balsad` left behind is adopted when its configuration and proxy are still ours, else replaced (containers live on
- * under their shims either way). Rejects when it does not start.
+ * `balsad` left behind is adopted unless its program, configuration, environment or CAs have changed. Otherwise it is
+ * replaced (containers live on under their shims either way). Rejects when it does not start.
  */
 export async function startContainerd(options: ContainerdOptions): Promise<Containerd> {
   const { logger, binary: program = 'containerd' } = options;
@@ -251,29 +236,23 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   const state = containerdStateDir(options.dataDir, options.runDir);
   const socket = join(state, 'containerd.sock');
   const configFile = join(directory, 'config.toml');
-  const service: Service = {
-    name: 'containerd',
-    matches: (words) => words.at(-2) === '--config' && words.at(-1) === configFile,
-    pidFile: join(state, 'containerd.pid'),
-    gracefulStop: { signal: 'SIGTERM', timeoutMs: 10_000 },
-  };
+  const service = serviceOf(configFile, state);
   const socketNames = socketNamesOf(options.runDir);
-  const isReady = async (): Promise<boolean> => {
-    if (!(await answers(socket))) return false;
-    await linkSocket(socket, socketNames).catch((err: unknown) =>
-      logger.warn({ err }, "cannot link containerd's socket to where add-ons look for it"),
-    );
-    return true;
-  };
+  const isReady = (): Promise<boolean> => linkIfReady(socket, socketNames, logger);
+  const command = { program, args: ['--config', configFile], variables, env: ownEnvironment() };
+  const recordFile = join(state, 'started-with');
   const stopped = new AbortController();
   const start = async (): Promise<undefined> => {
     await endStuckShims(socket, logger);
     stopped.signal.throwIfAborted();
-    for (const file of [socket, restartRequestOf(options)]) rmSync(file, { force: true });
-    const command = { program, args: ['--config', configFile], variables, env: ownEnvironment() };
+    rmSync(socket, { force: true });
+    const digest = startDigest(command, configFile);
     await supervisor.start(command, isReady).catch((error: unknown) => {
       throw containerdStartError(error, join(directory, 'root'));
     });
+    await writeFile(recordFile, startRecord(supervisor.pid, digest)).catch((err: unknown) =>
+      logger.warn({ err }, 'the next start of balsad will restart containerd'),
+    );
   };
   const supervisor = new Supervisor({
     ...service,
@@ -287,20 +266,25 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     logger,
   });
 
-  const adoptOrStart = async (hasChanged: boolean): Promise<string | undefined> => {
-    const earlier = await earlierToKeep(options, recordedPid(service), hasChanged);
-    if (earlier !== undefined && (await supervisor.adopt(earlier.pid, isReady))) return earlier.problem;
+  const adoptOrStart = async (): Promise<string | undefined> => {
+    const pid = recordedPid(service);
+    if (pid !== undefined) {
+      const isCurrent = hasStartedWith(recordFile, pid, startDigest(command, configFile));
+      const obstacle = isCurrent ? undefined : await whyNoRestart(options, socket);
+      if ((isCurrent || obstacle) && (await supervisor.adopt(pid, isReady)))
+        return obstacle && `containerd keeps its previous settings, because ${obstacle}`;
+    }
     await supervisor.stop();
     return start();
   };
   let problem: string | undefined;
-  const configure = async (launch: (hasChanged: boolean) => Promise<string | undefined>): Promise<void> => {
+  const configure = async (launch: () => Promise<string | undefined>): Promise<void> => {
     await options.beforeStart?.();
     let lesserProblem: string | undefined;
     const launchWith = async (dropIns: DropIns): Promise<void> => {
       stopped.signal.throwIfAborted();
-      const { hasChanged, base } = await writeConfig(options, configFile, socket, dropIns);
-      const outdated = await launch(hasChanged);
+      const base = await writeConfig(options, configFile, socket, dropIns);
+      const outdated = await launch();
       lesserProblem = (await reportUnknownKeys({ program, configFile, base, dropIns, logger })) ?? outdated;
     };
     const exitCodes = { socket, directory: exitCodesDirectory(options.dataDir), logger };
@@ -343,7 +327,9 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
     async stop() {
       const isOnFullDisk = existsSync(directory) && isNearlyFull(directory);
       if (!isOnFullDisk && findShims(socket).length === 0) return end();
-      if (release()) await requestRestart(options);
+      if (!release()) return;
+      // compat(0.6.0): After a rollback, that release replaces this release's containerd only if it finds this file.
+      await writeFile(join(state, 'restart'), '').catch(() => {});
     },
     end,
   };

@@ -1,5 +1,5 @@
 /** The variables that containerd's image pulls depend on. */
-export const pullVariables = [
+const pullVariables = [
   'HTTP_PROXY',
   'HTTPS_PROXY',
   'NO_PROXY',

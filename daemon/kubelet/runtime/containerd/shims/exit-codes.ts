@@ -2,8 +2,8 @@
 //
 // A shim keeps the exit code of a container that ends while containerd is down. But containerd 2.1 takes a task without
 // processes for a leak when it starts, deletes it, and reports the code 255 with the reason Unknown. A Job that has
-// succeeded would then run again, and every restart of balsad is also one of containerd. So balsad itself waits for each
-// container at its shim until containerd has started, and the kubelet reads the answers in place of that 255.
+// succeeded would then run again. So balsad itself waits for each container at its shim until containerd has started, and
+// the kubelet reads the answers in place of that 255.
 
 import { readFile, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
