@@ -278,15 +278,6 @@ function connectTo(server: string, options: Http2PoolOptions): Promise<ClientHtt
   });
 }
 
-/** Node 24's own iterator reports a premature close for a response that is complete before the first read. */
-async function* chunksOf<T>(stream: ClientHttp2Stream): AsyncGenerator<T> {
-  if (stream.closed && !stream.destroyed && stream.rstCode === constants.NGHTTP2_NO_ERROR) {
-    for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) yield chunk;
-  } else {
-    yield* stream;
-  }
-}
-
 /** Reads a body by its events: setting up an iterator costs more than a short response does. */
 function wholeText(stream: ClientHttp2Stream): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -335,8 +326,8 @@ function respond(
     stream.once('response', (headers) => {
       answered = true;
       const body = {
-        [Symbol.asyncIterator]: () => chunksOf<string>(stream.setEncoding('utf8')),
-        bytes: () => chunksOf<Buffer>(stream),
+        [Symbol.asyncIterator]: () => stream.setEncoding('utf8')[Symbol.asyncIterator](),
+        bytes: () => stream,
         text: () => wholeText(stream),
         close: () => stream.close(),
       };
