@@ -60,7 +60,7 @@ export interface Message {
   readonly type: MessageType;
   readonly to: number;
   readonly from: number;
-  /** compat(0.2.0): 0 on a message that is not part of a term's conversation (a read; a proposal that release 0.2.0 forwards). */
+  /** 0 on a message that is not part of a term's conversation, such as a read. */
   readonly term: number;
   /** Append: the entry before the first one sent. Response: the last one matched, or the one rejected. Vote: the last one. */
   readonly index: number;

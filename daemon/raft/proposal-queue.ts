@@ -20,7 +20,7 @@ interface Proposal {
  * follower and one fsync serve them all.
  *
  * A write that is lost in an election is proposed again. A proposal enters the log in the term in
- * which it was made, or never, because the leaders of every release drop messages of an earlier
+ * which it was made, or never, because leaders drop messages of an earlier
  * term. Terms do not decrease along the log. So a proposal that has not been applied before an
  * entry of a later term is lost for good, and proposing it again cannot apply it twice.
  *

@@ -29,7 +29,6 @@ t.test('hours of heartbeats over a network that loses some: one election, and no
     invariants: new Invariants(),
     requests: new Requests(),
     variant: undefined,
-    oldRelease: 0,
     preVote: true,
     diskErrors: 0,
     diskLatency: 5,

@@ -29,8 +29,6 @@ export interface Surroundings {
   readonly invariants: Invariants;
   readonly requests: Requests;
   readonly variant: Variant | undefined;
-  /** Chance that a member starts as release 0.2.0, which binds no proposal to a term and repeats none. */
-  readonly oldRelease: number;
   readonly preVote: boolean;
   /** Chance that an fsync fails. */
   diskErrors: number;
@@ -54,7 +52,6 @@ export class Member {
   #machine = new StateMachine();
   #appliedTerm = 0;
   #incarnation = 0;
-  #isOld = false;
   #waitingWrites = new Map<number, (applied: boolean) => void>();
   #waitingReads = new Map<number, () => void>();
   #proposals!: ProposalQueue;
@@ -103,9 +100,8 @@ export class Member {
       maxCommittedBytes: 2000,
       preVote: this.#around.preVote,
     });
-    const { random, oldRelease, variant } = this.#around;
-    this.#isOld = random.chance(oldRelease);
-    this.#proposals = new ProposalQueue(this.node, (data) => (this.#isOld ? 0 : decodeCommand(data).operation));
+    const { random, variant } = this.#around;
+    this.#proposals = new ProposalQueue(this.node, (data) => decodeCommand(data).operation);
     const name = `${this.id}.${this.#incarnation}`;
     this.#reads = new ReadRounds(name, this.node, (operations) => this.#answerReads(operations));
     variant?.breakNode?.(this.node, this.#proposals, this.#reads);
@@ -144,8 +140,7 @@ export class Member {
 
   /** Proposes here; `answer` is called when it is applied here. */
   propose(command: Command, answer: (applied: boolean) => void): void {
-    const { clock, requests } = this.#around;
-    if (this.#isOld) requests.settle(command.operation);
+    const { clock } = this.#around;
     this.#waitingWrites.set(command.operation, answer);
     this.#proposals.add([encodeCommand(command)], clock.now);
     this.#proposals.propose(clock.now);
@@ -269,7 +264,7 @@ export class Member {
 
   #send(messages: readonly Message[]): void {
     for (const message of messages) {
-      const isUnbound = message.type === 'propose' && (this.#isOld || this.#around.variant?.forwardUnbound);
+      const isUnbound = message.type === 'propose' && this.#around.variant?.forwardUnbound;
       const sent = this.#around.network.send(isUnbound ? { ...message, term: 0 } : message);
       if (!sent) this.node!.reportUnreachable(message.to);
       if (message.type === 'snapshot') {

@@ -102,7 +102,6 @@ export class Schedule {
       invariants: this.#invariants,
       requests: this.#requests,
       variant,
-      oldRelease: variant === undefined && seed % 4 === 0 ? 0.5 : 0,
       preVote: random.chance(0.7),
       diskErrors: random.pick([0, 0, 0.002]),
       diskLatency: random.pick([2, 10, 80]),
@@ -383,7 +382,7 @@ export class Schedule {
     };
     const end = this.#clock.now + answerTime;
     if (unanswered() === undefined) return;
-    if (this.#network.hasLost || this.#around.oldRelease > 0) leader.campaignAgain();
+    if (this.#network.hasLost) leader.campaignAgain();
     while (this.#clock.now < end && unanswered() !== undefined) this.#clock.runUntil(this.#clock.now + 100);
     const missing = unanswered();
     if (missing !== undefined) throw new SafetyViolation(`nothing lost: no answer to ${missing}`);

@@ -1,6 +1,6 @@
 // One run of the Raft simulation. A seed determines a cluster of 1 to 7 members and its faults:
-// lost and reordered messages, partitions, crashes, failed fsyncs, clock drift, membership changes,
-// and members of an older release. The run checks Raft's safety properties, that the clients'
+// lost and reordered messages, partitions, crashes, failed fsyncs, clock drift and membership changes.
+// The run checks Raft's safety properties, that the clients'
 // operations are linearizable, that no election loses one or applies it twice, and that all members
 // agree within 20 simulated seconds after the faults end.
 import { choose, log, optionsOf, seedsOf } from '../program.ts';
