@@ -161,7 +161,7 @@ point_at() {
 # Until the new release is accepted, any exit leaves the host as it was.
 clean_up() {
     if [ -n "$release" ] && [ -z "$accepted" ]; then
-        if [ -n "$previous" ]; then point_at "$previous"; else rm -f "$home/current" "$home/nodejs"; fi
+        if [ -n "$previous" ]; then point_at "$previous"; else rm -f "$home/current"; fi
         rm -rf "${home:?}/$release"
     fi
     [ -z "$work" ] || rm -rf "$work"
@@ -221,8 +221,6 @@ main() {
     [ -z "$key" ] || verify_signature
     if [ -n "$sum" ] || [ -z "$key" ]; then verify_sum; fi
     unpack
-    # compat(0.2.0): For going back: the Node of 0.2.0 and earlier reads its built-in modules through this link.
-    [ -L "$home/nodejs" ] || ln -s current/nodejs "$home/nodejs"
     point_at "$release"
     balsactl=$home/current/bin/balsactl
     "$balsactl" --version >/dev/null || fail "the archive's programs do not run from $home (mounted noexec?): nothing was changed"

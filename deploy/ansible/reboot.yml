@@ -24,10 +24,9 @@
       {{ own_status.members | selectattr('id', 'eq', own_status.store.memberId) | map(attribute='name') | join
       if own_status else '' }}
     dry_run: "{{ balsactl }} node drain {{ node | quote }} --dry-run -o json </dev/null"
-    # A server of 0.5.0 names no obstacles, waits for none, and refuses --force.
     has_answer: "{{ 'obstacles' in balsa_dry_run.stdout | from_json }}"
     obstacles: "{{ (balsa_dry_run.stdout | from_json).obstacles | default([]) }}"
-    is_forced: "{{ has_answer | bool and hostvars[server].balsa_force | default(false) | bool }}"
+    is_forced: "{{ hostvars[server].balsa_force | default(false) | bool }}"
     emptydir_flag: "{{ '--delete-emptydir-data' if hostvars[server].balsa_delete_emptydir_data | default(false) | bool else '' }}"
     # A single node's pods have nowhere to go. A cordoned node is drained too: a drain that failed leaves it cordoned.
     is_drained: "{{ nodes | length > 1 and own_nodes | length == 1 }}"
@@ -108,7 +107,7 @@
         msg: "{{ obstacles | map(attribute='message') | list if has_answer | bool else unanswered }}"
       when: obstacles | length > 0 or not has_answer | bool
       vars:
-        unanswered: Not checked whether the node may go now. The server is of 0.5.0, or has not answered.
+        unanswered: Not checked whether the node may go now. The server has not answered.
 
     - name: Drain the node
       ansible.builtin.shell: >-

@@ -326,14 +326,14 @@ function testReboots(t: Test, lab: Lab): void {
     t.strictSame(waited.calls.slice(-4), [dryRun, dryRun, dryRun, 's2: shutdown']);
   });
 
-  t.test('balsa_force insists, but gives 0.5.0 no flag that it refuses', async (t) => {
+  t.test('balsa_force insists, also if the server has not answered', async (t) => {
     setNodes(nodeOf('010', s1), nodeOf('a1', a1));
     writeFileSync(join(lab.shared, 'reports'), report('ReplicatedVolume') + report('Quorum'));
     const forced = await run('reboot.yml', { flags: ['-e', 'balsa_force=true'] });
     expectSuccess(t, forced);
     t.strictSame(
       changesOf(forced).filter((call) => call.includes('[drain]')),
-      [`${drain('010')} [--force]`, drain('a1')],
+      [`${drain('010')} [--force]`, `${drain('a1')} [--force]`],
     );
     t.equal(forced.calls.filter((call) => call.includes('[s2] [--dry-run]')).length, 1, 's2 does not wait');
     t.match(forced.output, 'Not checked whether the node may go now');

@@ -239,7 +239,7 @@ t.test('options reach balsactl as they were given, and a second archive becomes 
   t.equal(host.version(), 'second');
   t.same(
     readdirSync(host.at('opt/balsa')).filter((name) => !name.startsWith('release-')),
-    ['current', 'nodejs'],
+    ['current'],
   );
 });
 

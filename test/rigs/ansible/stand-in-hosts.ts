@@ -42,7 +42,7 @@ case "$1 $2" in
 'token create') token=${tokenId}.$(cat /etc/token-secret); echo "$token"; echo "hint: --token $token" >&2 ;;
 'get nodes') cat /srv/nodes.json ;;
 'status --no-causes') echo '{"store": {"memberId": "2"}, "members": [{"id": "1", "name": "s1"}, {"id": "2", "name": "s2"}]}'; exit 1 ;;
-# Each dry run takes a line of /srv/reports. The default is the report of 0.5.0.
+# Each dry run takes a line of /srv/reports. The default is the report without an answer.
 'node drain') if [ "$4" = --dry-run ]; then head -n 1 /srv/reports | grep . || echo '{}'; sed -i 1d /srv/reports || true; fi ;;
 esac
 `;
