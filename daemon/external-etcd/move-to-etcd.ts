@@ -8,7 +8,7 @@ import { writeStateFile } from '../data-directory/state-file.ts';
 import { type EtcdMarker, type MovedStore, markerName } from '../data-directory/store-choice.ts';
 import { hostOf } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
-import { rotationKey } from '../pki/rotation-secret.ts';
+import { rotationKey } from '../pki/rotation-record.ts';
 import { keyNameOf } from '../secrets-encryption/secrets-keys.ts';
 import { replaceState } from '../snapshots/replace-state.ts';
 import { writeSnapshot } from '../snapshots/snapshot-directory.ts';

@@ -12,7 +12,7 @@ async function applySchedule(
   client: ApiClient,
   { cron, ...schedule }: NonNullable<K3sConfig['schedule']>,
 ): Promise<void> {
-  // compat(0.3.0): Without `cron`, as servers of 0.3.0 write and compare it.
+  // The stored annotation has no `cron`, which is compared on its own.
   const applied = JSON.stringify(schedule);
   const present = await readScheduleConfig(client);
   const [isApplied, lastCron] = [present?.metadata.annotations?.[annotation] === applied, present?.data?.['cron']];

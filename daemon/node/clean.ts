@@ -112,7 +112,7 @@ export async function removeState(
 async function removePods(config: Config, logger: Logger): Promise<void> {
   logger.info('stopping pods');
   const isNamed = !usesOwnContainerd(config);
-  // compat(0.2.0): Earlier releases have only the record in the run directory.
+  // A node may have only the record in the run directory.
   const run = await findRunRecord(config);
   const last = { ...config, ...run?.options, ...readRuntimeRecord(config.dataDir), runDir: config.runDir };
   if (isNamed || !usesOwnContainerd(last)) {

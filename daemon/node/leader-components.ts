@@ -29,6 +29,10 @@ export const leaderComponents = {
     needs: ['store', 'api', 'import-hold'],
     start: fromServer(({ leader }) => leader.becomeLeader),
   }),
+  migrations: on('leader', {
+    needs: ['certificates', 'store', 'leader'],
+    start: fromServer(({ leader }) => leader.startMigrations),
+  }),
   'leader-leases': on('leader', {
     needs: ['store', 'leader'],
     start: fromServer(({ leader }) => leader.startLeaderLeases),

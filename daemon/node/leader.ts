@@ -42,10 +42,12 @@ import { backgroundWork } from '../lib/background-work.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
+import { SyncLoop } from '../lib/sync-loop.ts';
 import { startLoadBalancerController } from '../loadbalancer/load-balancer-controller.ts';
 import { startNodeBalancerController } from '../loadbalancer/node-balancer-controller.ts';
 import { labelServers } from '../membership/control-plane-label.ts';
 import { deleteForeignMirrorPods } from '../membership/foreign-mirror-pods.ts';
+import { migrateObjects } from '../migrations/objects.ts';
 import { startScheduler } from '../scheduler/scheduler.ts';
 import { holdsCluster, readImportRecord } from '../store/import-record.ts';
 import { TraefikSwitch } from '../traefik/traefik-switch.ts';
@@ -133,6 +135,17 @@ export async function becomeLeader(
     clientFor: (identity) => abortableClient(api.clientFor(identity, fence), requests),
     drainRequests: () => void setTimeout(abort, drainTimeoutMs).unref(),
   };
+}
+
+export function startMigrations(
+  { certificates: { pki }, store, leader }: NodeNeeds<'certificates' | 'store' | 'leader'>,
+  { logger }: NodeContext,
+): Stoppable {
+  const context = { client: leader.clientFor(administrator), store: store.running.store, pki };
+  const retries = { minInterval: 200, maxInterval: 86_400_000, failure: 'a migration has failed, and is repeated' };
+  const loop = new SyncLoop({ sync: () => migrateObjects(context, logger), ...retries, logger });
+  loop.request();
+  return loop;
 }
 
 export function startLeaderLeases(

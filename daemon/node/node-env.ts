@@ -18,7 +18,6 @@ import type { Network } from '../network/network.ts';
 import type { NetworkPolicyEnforcer } from '../network/policy/network-policy.ts';
 import type { PathJudge } from '../node-loss/rules/reachability.ts';
 import type { CheckpointWriter } from '../offline/writer.ts';
-import type { RotationSecretFollower } from '../pki/rotation-secret.ts';
 import type { PluginHost } from '../plugins/plugin-host.ts';
 import type { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import type { NodeSettings } from '../settings/node-settings.ts';
@@ -71,7 +70,7 @@ export interface NodeParts {
   settings: ServerSettings | undefined;
   'applied-settings': unknown;
   api: ApiServer;
-  'certificate-changes': RotationSecretFollower;
+  'certificate-changes': unknown;
   'import-hold': ImportHold;
   leader: Leader;
   informers: SharedInformers;

@@ -2,7 +2,7 @@
 // file only prepares that table's run:
 //
 // 1. Refuse a data directory that must not run as it is, such as that of a removed node. This comes
-//    before the join, so that a node which cannot start is not added to a cluster.
+//    before the join, so that a node which cannot start is not added to a cluster. Then migrate its files.
 // 2. Join the cluster, or read the membership that an earlier join has saved. A joined node takes
 //    its roles from that membership.
 // 3. Load the server's modules, unless the node is only an agent. An agent never evaluates them,
@@ -41,6 +41,7 @@ import { version } from '../lib/version.ts';
 import { refuseEmptyStart } from '../membership/earlier-cluster.ts';
 import { joinedCluster } from '../membership/join/join-client.ts';
 import { isTransientStoreError } from '../membership/store-retry.ts';
+import { migrateFiles } from '../migrations/files.ts';
 import { canUseFallbackAddress } from '../network/fallback-address.ts';
 import { NodeSettings } from '../settings/node-settings.ts';
 import { componentReport, measureComponents, withLeaderMark } from './component-health.ts';
@@ -139,6 +140,7 @@ export async function startNode(
   claimDataFormat(configured.dataDir);
   await refuseReplacedUnderPods(configured);
   checkStoreOptions(configured, logger);
+  await migrateFiles(configured.dataDir, logger);
   warnIfRenamed(configured, logger);
   keepK3sDefaults(configured);
   // A join that is cut off can be repeated.

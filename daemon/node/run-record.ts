@@ -46,7 +46,7 @@ export async function readRunRecord(runDir: string): Promise<RunRecord | undefin
   const text = await read(fileIn(runDir));
   if (text === '') return undefined;
   const record = JSON.parse(text);
-  // compat(0.2.0): Earlier releases lack that option.
+  // A record without `docker` is of a node without Docker, whatever the command's options say.
   return { ...record, options: { docker: false, ...record.options } };
 }
 

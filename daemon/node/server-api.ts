@@ -22,7 +22,6 @@ import { quorumCheckOfEvictions } from '../membership/drain/eviction-quorum.ts';
 import { followServers } from '../membership/join/server-list.ts';
 import { applyNewClusterDefaults } from '../membership/new-cluster.ts';
 import type { LivePki } from '../pki/live-pki.ts';
-import { RotationSecretFollower } from '../pki/rotation-secret.ts';
 import { revokeFormerServers } from '../snapshots/former-servers.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
@@ -228,19 +227,15 @@ export function followServerList(
   });
 }
 
-/** Follows what the cluster says about certificates: the nodes that were removed, and the steps of a CA rotation. */
+/** Follows which nodes were removed, whose certificates are then refused. */
 export async function followCertificateChanges(
-  { certificates: { pki, removedNodes }, store, api }: NodeNeeds<'certificates' | 'store' | 'api'>,
-  { config: { nodeName }, logger, signal, onStop }: NodeContext,
-): Promise<RotationSecretFollower> {
-  const client = api.clientFor(administrator);
-  const informers = createSharedInformers(client, logger, { signal });
+  { certificates: { removedNodes }, api }: NodeNeeds<'certificates' | 'api'>,
+  { logger, signal, onStop }: NodeContext,
+): Promise<void> {
+  const informers = createSharedInformers(api.clientFor(administrator), logger, { signal });
   onStop(() => informers.stop());
   removedNodes.follow(informers);
-  const servers = () => store.running.store.members();
-  const rotation = new RotationSecretFollower({ informers, client, nodeName, servers, pki, logger });
   await informers.start();
-  return rotation;
 }
 
 /** Applies the defaults that are due once after a cluster was created, restored or reset. */

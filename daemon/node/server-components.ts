@@ -3,7 +3,6 @@ import { isApiError } from '../apimachinery/api-error.ts';
 import type { Notifier } from '../health/notifications/notifier.ts';
 import { certificateWarning, snapshotWarning } from '../health/rules/host-warnings.ts';
 import { certificateDates } from '../pki/certificate-dates.ts';
-import { wideRightsWarning } from '../pki/wide-rights.ts';
 import { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { backsUp, embedsStore, type NodeRows, on, startsOffline } from './component-rows.ts';
 import { fromServer } from './load-server.ts';
@@ -74,11 +73,6 @@ export const serverComponents = {
   }),
   online: on('server', { start: (_, { node, logger }) => node.offline.end(logger) }),
   settings: on('server', { needs: ['store'], writes: ['serverSettings'], start: followSettings }),
-  'agent-rights': on('server', {
-    needs: ['settings'],
-    start: ({ settings }) => ({ warning: () => wideRightsWarning(settings?.serversWithWideAgentRights ?? []) }),
-    warning: (rights) => rights.warning(),
-  }),
   'applied-settings': on('any', { needs: ['settings', 'certificates', 'secrets-encryption'], start: applySettings }),
   options: on('any', {
     needs: ['applied-settings'],
@@ -123,7 +117,7 @@ export const serverComponents = {
   }),
   'server-list': on('server', { needs: ['certificates', 'api'], start: fromServer(({ api }) => api.followServerList) }),
   'certificate-changes': on('server', {
-    needs: ['certificates', 'store', 'api'],
+    needs: ['certificates', 'api'],
     start: fromServer(({ api }) => api.followCertificateChanges),
   }),
   'cluster-defaults': on('server', {

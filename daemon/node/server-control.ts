@@ -217,7 +217,6 @@ export async function startJoin(
       // A tunnel that another server has forwarded does not tell the node's site.
       return servers.some((url) => hostOf(url) === source) ? undefined : source;
     },
-    rotation: needs['certificate-changes'],
     secretsKeys: needs['secrets-encryption'],
     client,
     store: needs.store.running,

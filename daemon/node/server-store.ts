@@ -17,6 +17,7 @@ import { startMembershipCheck } from '../membership/join/membership-check.ts';
 import { becomeVoter } from '../membership/join/promotion.ts';
 import { markIfNew } from '../membership/new-cluster.ts';
 import { waitForQuorum } from '../membership/quorum.ts';
+import { skipObjectMigrations } from '../migrations/objects.ts';
 import { certifiedAddress } from '../pki/certified-address.ts';
 import { type LivePki, openPki } from '../pki/live-pki.ts';
 import { RemovedNodes, removedNodesFile } from '../pki/removed-nodes.ts';
@@ -226,6 +227,9 @@ export async function joinQuorum(
   // Servers that a reset has left behind may have a quorum among themselves: they must not serve the API or take its address.
   await checked;
   refuseRemoved(config.dataDir);
-  if (!isExternal(running) && (await markIfNew(store))) keys.createFirst();
+  if (!isExternal(running) && (await markIfNew(store))) {
+    keys.createFirst();
+    await skipObjectMigrations(store);
+  }
   if (membership === undefined) await keepAddressRanges(store, config, logger, signal);
 }

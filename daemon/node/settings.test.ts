@@ -121,19 +121,6 @@ t.test('upgraded servers that differ keep their values and delete nothing', asyn
   await until(() => b.config.disable.length === 1 && a.problems() + b.problems() === '');
 });
 
-t.test('agents have wide rights until the last earlier server is upgraded, and again after its rollback', async (t) => {
-  const { start, store } = createCluster(t, 'b');
-  const { server } = await start('a');
-  t.strictSame(server.serversWithWideAgentRights, ['b']);
-  (await start('b')).server.stop();
-  await until(() => server.serversWithWideAgentRights.length === 0);
-  const { record } = await server.read();
-  delete record.servers.b.bindsAgents;
-  await store.put({ key: Buffer.from('/balsa/settings/cluster'), value: Buffer.from(JSON.stringify(record)) });
-  await until(() => server.serversWithWideAgentRights.length > 0);
-  t.strictSame(server.serversWithWideAgentRights, ['b']);
-});
-
 t.test('a restored server keeps the settings, and its flags win', async (t) => {
   const { start, state, file } = createCluster(t);
   const [audit, tokens] = [file('audit', policy('None')), file('tokens', 'secret,robot,1\n')];

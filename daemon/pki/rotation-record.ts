@@ -5,6 +5,8 @@ import { configmaps } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { RotationStep } from '../transport/tls/rotation-step.ts';
 
+/** The Secret in which a cluster of 0.1.1 or earlier has the keys of its CAs, until it is migrated. */
+export const rotationKey = { namespace: 'kube-system', name: 'balsa-authorities' };
 const stepKey = { namespace: 'kube-system', name: 'balsa-ca-rotation' };
 const confirmedKey = { namespace: 'kube-system', name: 'balsa-authorities-confirmed' };
 

@@ -4,11 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { endpointslices, nodes, secrets } from '../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
-import { until } from '../lib/testing/eventually.ts';
 import { requestCertificates, signCertificates, writeCertificates } from '../membership/join/agent-certificates.ts';
 import { openAgentPki } from '../membership/join/agent-pki.ts';
 import { startJoinServer } from '../membership/join/join-server.ts';
@@ -23,8 +21,7 @@ import { openPki } from './live-pki.ts';
 import { loadOrCreatePki } from './pki.ts';
 import { RemovedNodes } from './removed-nodes.ts';
 import { caIn, createClusterKeys, ServerRotation, writeCas } from './rotation.ts';
-import { confirmStep, recordStep } from './rotation-record.ts';
-import { RotationSecretFollower, rotationKey } from './rotation-secret.ts';
+import { recordStep } from './rotation-record.ts';
 
 const logger = createLogger('test', 'silent');
 
@@ -75,7 +72,6 @@ t.test(
       config,
       pki,
       removedNodes: new RemovedNodes(join(directory, 'removed-nodes.json'), logger),
-      rotation: { step: '' },
       client,
       store,
       logger,
@@ -138,35 +134,6 @@ t.test('force does not cost the quorum', async (t) => {
   const store = { store: { members: async () => ['a', 'b', 'c'].map((name) => ({ name })) } };
   await t.resolves(requireMajority(store, new Set(['c', 'agent'])));
   await t.rejects(requireMajority(store, new Set(['b', 'c'])), /would lose its quorum without b, c/);
-});
-
-t.test("an earlier release's rotation is followed, and its keys leave the Secret", async (t) => {
-  const { pki, client } = await openServer(t);
-  const informers = createSharedInformers(client, logger);
-  const servers = async () => [{ name: 'n1' }, { name: 'n2' }];
-  const follower = new RotationSecretFollower({ informers, client, nodeName: 'n1', servers, pki, logger });
-  t.teardown(() => Promise.all([informers.stop(), follower.stop()]));
-  await client.create(secrets, { metadata: { ...rotationKey } });
-  await informers.start();
-  const publish = async (id: string, phase: string, { cert, key }): Promise<void> => {
-    const data = { rotation: btoa(id), phase: btoa(phase), 'ca.crt': btoa(cert), 'ca.key': btoa(key) };
-    await client.patch(secrets, rotationKey, { data }, { type: 'merge' });
-    await until(() => follower.step === `${id}.${phase}`);
-  };
-  const isClean = async () => (await client.get(secrets, rotationKey)).data?.['ca.key'] === undefined;
-  const next = await createCa('kubernetes', new Date());
-  for (const phase of phases) await publish('one', phase, next);
-  await until(isClean);
-  t.same({ ...pki.cas.ca }, next);
-
-  await publish('restored', 'forget', await createCa('kubernetes', new Date()));
-  await until(isClean);
-  t.same({ ...pki.cas.ca }, next, 'the keys in a restored Secret are not taken up');
-
-  await confirmStep(client, 'n2', 'two.sign');
-  await publish('two', 'forget', next);
-  await follower.stop();
-  t.notOk(await isClean(), 'another server still needs it');
 });
 
 t.test('a retired CA of the store is refused, unless all CAs have gone back', async (t) => {

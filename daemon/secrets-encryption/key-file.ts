@@ -7,7 +7,7 @@ import { type KeySet, mergeKeys, noKeys, parseKeySet } from './key-set.ts';
 
 export const keyFileOf = (dataDir: string): string => join(dataDir, 'pki/secrets-keys.json');
 
-/** compat(0.3.0): Earlier releases write no checksum. */
+/** The checksum is absent until `migrations/key-checksum.ts` has run. */
 type KeyFile = KeySet & { readonly checksum?: string };
 
 /** No keys when there is no file. Throws when it is damaged. */
@@ -24,13 +24,17 @@ export function readKeyFile(dataDir: string): KeySet {
   }
 }
 
+export function writeKeyFile(dataDir: string, set: KeySet): void {
+  const content: KeyFile = { ...set, checksum: checksumOf(set.keys) };
+  writeStateFile(keyFileOf(dataDir), content);
+}
+
 /** Adds keys to those in the file; they are on disk when this returns. Returns all. */
 export function addToKeyFile(dataDir: string, added: KeySet): KeySet {
   const stored = readKeyFile(dataDir);
   const merged = mergeKeys(stored, added);
   if (merged.keys.length > stored.keys.length || merged.active !== stored.active) {
-    const content: KeyFile = { ...merged, checksum: checksumOf(merged.keys) };
-    writeStateFile(keyFileOf(dataDir), content);
+    writeKeyFile(dataDir, merged);
     claimDataFormat(dataDir);
   }
   return merged;

@@ -89,8 +89,6 @@ export class ServerSettings {
   #firstServer: string | undefined;
   /** The inputs of the last sync, if it left nothing to do but to poll files. A poll that finds the same ends early. */
   #idleInputs: unknown[] | undefined;
-  /** The servers whose release gives agents' certificates the roles of their subjects. */
-  serversWithWideAgentRights: readonly string[] = [];
 
   /** Throws ConfigError for a file that cannot be read. */
   constructor(options: ServerSettingsOptions) {
@@ -279,7 +277,6 @@ export class ServerSettings {
     if (isStored) node.remember(sharedValues(record, node.own), flagsOf(this.#values));
     this.#firstServer = Object.keys(record.servers)[0];
     this.#want(record);
-    this.serversWithWideAgentRights = members.filter((name) => name !== '' && !own(record.servers, name)?.bindsAgents);
 
     for (const row of settingRows) {
       const difference = differenceIn(node, row, record, this.#values[row.name]!);
@@ -295,9 +292,7 @@ export class ServerSettings {
       );
     this.#problems = problems;
     // The removal of a server changes no key here.
-    const awaitsUpgrade =
-      this.serversWithWideAgentRights.length > 0 ||
-      (record.unsettled.length > 0 && members.length > Object.keys(record.servers).length);
+    const awaitsUpgrade = record.unsettled.length > 0 && members.length > Object.keys(record.servers).length;
     const watchesFiles =
       settingRows.some(({ name, reloads }) => reloads && node.own[name]) ||
       Object.keys(fileDigests(node.wanted)).length > 0;

@@ -31,10 +31,7 @@ export const scheduleData = ({ everySeconds, keep, directory }: SnapshotSchedule
   directory,
 });
 
-/**
- * `cron` counts while `cronEverySeconds` equals `everySeconds`. compat(0.3.0): So it ends when an interval is set, even through a server of 0.3.0,
- * which leaves both keys alone.
- */
+/** `cron` counts while `cronEverySeconds` equals `everySeconds`, so it ends when an interval is set. */
 function cronOf({ cron, cronEverySeconds, everySeconds }: Readonly<Record<string, string>>): { cron?: string } {
   return cron && cronEverySeconds === everySeconds ? { cron } : {};
 }

@@ -45,6 +45,7 @@ const clusterFeatures = [
   'external-etcd/move-to-etcd.ts',
   'membership',
   'pki/ca-rotation',
+  'migrations',
   'upgrade',
   'k3s',
   'manifests',

@@ -1,10 +1,6 @@
 // What an agent's proxy, DNS, network and Ingress components may do. They write only events, and
 // read no history: the leader writes the objects that nodes share. Every list and watch of pods is
-// answered with the network view, so an agent gains no rights by claiming an older release.
-//
-// compat(0.3.0): A server of 0.3.0 or earlier still grants the roles of the certificates' subjects.
-// Later servers mark their entry in the cluster's settings, and the component `agent-rights` warns
-// in `balsactl status` while a member has no mark.
+// answered with the network view.
 import { type AgentComponent, agentComponentOf } from '../../apimachinery/balsa/agent-identity.ts';
 import type { PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
 import type { Attributes, AuthorizedResource, Authorizer, Decision } from './authorizer.ts';
@@ -12,17 +8,12 @@ import { ingressRules, networkRules, proxierRules } from './default-roles.ts';
 import { ruleAllows } from './policy-rule.ts';
 import { rule } from './rules.ts';
 
-/**
- * The rights of the components that run on an agent, whichever release the agent has. compat(0.3.0): The rules are kept in code
- * and not in stored ClusterRoles, because servers of earlier releases would add their wider default rules to stored roles.
- */
+/** The rights of the components that run on an agent. They are in code, because a stored ClusterRole may have wider rules. */
 const componentRules: Readonly<Record<AgentComponent, readonly PolicyRule[]>> = {
   'kube-proxy': proxierRules,
   coredns: [
     rule('', ['namespaces', 'services'], ['list', 'watch']),
     rule('discovery.k8s.io', ['endpointslices'], ['list', 'watch']),
-    // compat(0.3.0): Agents up to 0.3.0 check that the leader has created the Service.
-    rule('', ['services'], ['get'], ['kube-dns']),
     rule('', ['configmaps'], ['get', 'list', 'watch'], ['coredns-custom']),
   ],
   'balsa-network': networkRules,

@@ -14,7 +14,7 @@ export interface DefaultRole {
   /** Set for a Role; absent for a ClusterRole. */
   readonly namespace?: string;
   readonly rules: readonly PolicyRule[];
-  /** compat(0.3.0): Rules that earlier releases shipped, and that are taken out of the stored role. */
+  /** Rules that are taken out of the stored role. That is no leader's migration, because no request may come before it. */
   readonly retired?: readonly PolicyRule[];
   readonly labels?: Readonly<Record<string, string>>;
   /** The rules are those of all roles with one of these labels. */

@@ -1,5 +1,4 @@
 import t from 'tap';
-import { storageclasses } from '../../apimachinery/types/resources.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
 import { TestingHttp } from '../testing/http.ts';
@@ -35,22 +34,6 @@ t.test('a server that has only a loopback address is no endpoint, and that is no
   t.teardown(() => http.close().then(server.stop));
   const { code, body } = await http.get('/api/v1/namespaces/default/endpoints/kubernetes');
   t.same([code, body.subsets], [200, undefined]);
-});
-
-t.test('the class local-path allows expansion, unless its user has said false', async (t) => {
-  const store = new MemoryStore();
-  const key = { name: 'local-path' };
-  for (const [found, next] of [
-    [true, null],
-    [true, false],
-    [false, false],
-  ]) {
-    const server = await startTestingServer({ store });
-    const client = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
-    t.equal((await client.get(storageclasses, key)).allowVolumeExpansion, found);
-    await client.patch(storageclasses, key, { allowVolumeExpansion: next }, { type: 'merge' });
-    await server.stop();
-  }
 });
 
 t.test('a restart asks the store for no default role that is unchanged', async (t) => {

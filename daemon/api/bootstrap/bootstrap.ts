@@ -5,7 +5,6 @@ import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
-import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { isUnreadableError } from '../../apimachinery/unreadable-error.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
@@ -91,21 +90,6 @@ const localPathClass = {
   volumeBindingMode: 'WaitForFirstConsumer',
   allowVolumeExpansion: true,
 };
-
-/** compat(0.2.0): Earlier releases created the class without the field. */
-export async function allowLocalPathExpansion(registry: Registry): Promise<void> {
-  const row = registry.require('storage.k8s.io', 'v1', 'storageclasses');
-  const { name } = localPathClass.metadata;
-  const isUndecided = (one: StorageClass | undefined): boolean =>
-    one?.provisioner === localPathClass.provisioner && one.allowVolumeExpansion === undefined;
-  if (!isUndecided(registry.objects.cached(row, name)?.object as StorageClass | undefined)) return;
-  const allow = (current: KubernetesObject) =>
-    ({
-      ...copyJson(current),
-      ...(isUndecided(current as StorageClass) && { allowVolumeExpansion: true }),
-    }) as KubernetesObject;
-  await registry.writes.update({ row, namespace: '', name, subresource: '' }, allow, selfWrite);
-}
 
 /** Namespaces, priority classes and the storage class that every cluster has, and since when the use of legacy tokens is noted. */
 export async function ensureSystemObjects(registry: Registry, withoutLocalPath = false): Promise<void> {

@@ -1,9 +1,4 @@
-import {
-  allowLocalPathExpansion,
-  ensureSystemObjects,
-  publishAuthentication,
-  publishServiceRange,
-} from '../bootstrap/bootstrap.ts';
+import { ensureSystemObjects, publishAuthentication, publishServiceRange } from '../bootstrap/bootstrap.ts';
 import { reconcileDefaultPolicy } from '../bootstrap/default-policy.ts';
 import { startStep } from '../bootstrap/start-step.ts';
 import type { ApiContext, ApiNeeds } from './components.ts';
@@ -19,9 +14,6 @@ export async function writeSystemObjects(
       await write();
     }, logger);
   await step(() => ensureSystemObjects(registry, options.withoutLocalPath));
-  await allowLocalPathExpansion(registry).catch((err: unknown) =>
-    logger.warn({ err }, 'cannot set allowVolumeExpansion of the StorageClass local-path'),
-  );
   await publishServiceRange(registry, options.serviceCidr.split(',')).catch((error: unknown) =>
     // Only for reading: Services get their addresses all the same.
     logger.error({ err: error }, 'cannot publish the Service CIDR'),

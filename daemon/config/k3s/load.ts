@@ -90,7 +90,7 @@ const unreadFiles = (k3sDataDir: string): K3sNote[] =>
 export const isNewNode = (dataDir: string): boolean =>
   !['cluster.json', 'store', 'external-etcd.json'].some((name) => existsSync(join(dataDir, name)));
 
-/** compat(0.3.0): 0.3.0 read `node-name: 007` as 7. A node that has run under that name keeps it. */
+/** A node whose certificate has the name 7 for `node-name: 007` keeps that name, to which its pods and volumes are bound. */
 function keepNumericName(settings: K3sSettings, dataDir: string): void {
   const name = settings.get('node-name')?.at(-1);
   const text = String(Number(name?.text));

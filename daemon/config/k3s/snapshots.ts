@@ -27,7 +27,7 @@ function matchesOf(field: string, size: number): number {
   return counts.reduce((sum, count) => sum + count);
 }
 
-/** compat(0.3.0): Returns the mean time between the runs of a cron expression, which servers of 0.3.0 and earlier follow. */
+/** Returns the mean time between the runs of a cron expression. The schedule stores it as its interval. */
 function intervalSecondsOf(cron: string): number | undefined {
   const text = cron.trim().replace(/^(CRON_)?TZ=\S+\s+/, '');
   const fields = text.split(/\s+/);

@@ -79,9 +79,8 @@ export async function confirmRotationStep(
   return {};
 }
 
-function requireStep(context: JoinContext, step: string): void {
-  const { rotation, pki } = context;
-  if (step !== '' && step !== rotation.step && !hasReached(pki.cas.ca.cert, step))
+function requireStep({ pki }: JoinContext, step: string): void {
+  if (step !== '' && !hasReached(pki.cas.ca.cert, step))
     throw new Refusal(status.UNAVAILABLE, 'this server has not reached that step of the CA rotation: try again');
 }
 

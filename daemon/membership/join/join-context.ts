@@ -4,7 +4,6 @@ import type { ClusterStore } from '../../external-etcd/cluster-store.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Pki } from '../../pki/pki.ts';
 import type { RemovedNodes } from '../../pki/removed-nodes.ts';
-import type { RotationSecretFollower } from '../../pki/rotation-secret.ts';
 import type { SecretsKeys } from '../../secrets-encryption/secrets-keys.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import type { NatAddressOf, NodeAddresses } from './node-addresses.ts';
@@ -16,7 +15,6 @@ export interface JoinServerOptions {
   readonly storedSettings?: () => object;
   readonly pki: Pki & { readonly renewals?: Renewals };
   readonly removedNodes: RemovedNodes;
-  readonly rotation: Pick<RotationSecretFollower, 'step'>;
   /** Handed to servers that join, never to agents. */
   readonly secretsKeys?: Pick<SecretsKeys, 'set'>;
   /** May read Secrets and write ConfigMaps in kube-system, and read Nodes and EndpointSlices. */

@@ -61,7 +61,6 @@ const server = await startJoinServer({
   pki,
   client,
   removedNodes: new RemovedNodes(newPath(), logger),
-  rotation: { step: '' },
   store: { clusterId: 1n, store: { members: async () => [] }, membership: { add: async () => ({ id: 2n }) } },
   logger,
 });

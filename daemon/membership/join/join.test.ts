@@ -119,7 +119,6 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     pki,
     client,
     removedNodes,
-    rotation: { step: '' },
     secretsKeys: { set: { format: 1, active: '', keys: [nextKey(noKeys)] } },
     store: {
       store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] },

@@ -50,7 +50,6 @@ const server = await startJoinServer({
   pki,
   client,
   removedNodes: new RemovedNodes(join(root, 'removed-nodes.json'), logger),
-  rotation: { step: '' },
   store: { clusterId: 7n, membership, store: { members: async () => raft.members } },
   logger,
 });

@@ -8,7 +8,6 @@ import type { PeerOptions } from '../../raft/peer-transport.ts';
 import { startGrpcServer } from '../../transport/grpc/server.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import type { Revocations } from '../../transport/tls/revocations.ts';
-import { migrateAuth } from '../etcd/auth-migration.ts';
 import { storeMetrics } from '../etcd/metrics.ts';
 import { plainHandler } from '../etcd/plain.ts';
 import { etcdMethods } from '../etcd/services.ts';
@@ -176,7 +175,6 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
   const running = store;
   running.onClose(running.diskGuard.monitor(logger));
   const background = new AbortController();
-  void migrateAuth(running, background.signal, logger);
   if (peerListen !== undefined) void publish(running, options, background.signal);
   const { clientListen } = options;
   const methods = etcdMethods(running);

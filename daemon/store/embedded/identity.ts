@@ -84,7 +84,7 @@ export function saveIdentity(storeDir: string, identity: Identity): boolean {
   try {
     replaceFile(copyOf(storeDir), withChecksum(textOf(identity)), 0o600);
   } catch (error) {
-    // compat(0.3.0): The store of an earlier release must start on a full disk too. The next start writes the copy.
+    // A store that lacks the copy must start on a full disk too. The next start writes the copy.
     if (!isDiskFull(error)) throw error;
   }
   return hasChanged;

@@ -6,10 +6,8 @@ export const revisionKey = 'auth/authRevision';
 export const userPrefix = 'authUsers/';
 export const rolePrefix = 'authRoles/';
 
-/** Where the first versions kept them, in JSON of their own. */
+/** The state in the earlier form, which `migrations/etcd-users.ts` carries over. */
 const earlierStateKey = 'auth/state';
-export const earlierUserPrefix = 'auth/user/';
-export const earlierRolePrefix = 'auth/role/';
 
 export type Records = Pick<NativeStore, 'getMeta' | 'scanMeta'>;
 

@@ -1,7 +1,8 @@
 // Opens what each release has stored. docs/internals/releasing.md says how to record it.
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import t from 'tap';
+import { existsSync, readFileSync } from 'node:fs';
+import t, { type Test } from 'tap';
+import { keyFileOf } from '../../../daemon/secrets-encryption/key-file.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
 import { builtPrograms, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { archiveOf, expectedFile, site, snapshotFile, withSite } from '../../rigs/released-data/site.ts';
@@ -17,6 +18,16 @@ const dayMs = 86_400_000;
 function skipVerificationInKubectl(node: TestNode): void {
   const run = node.tryKubectl.bind(node);
   node.tryKubectl = (args, options) => run(['--insecure-skip-tls-verify', ...args], options);
+}
+
+/** No recording has a count of migrations, so each gets all. */
+async function checkMigrated(t: Test, server: TestNode): Promise<void> {
+  await eventually('the last migration has run', () => /local-path-expansion/.test(server.tail(100_000)));
+  t.equal(await server.kubectl(['get', 'sc/local-path', '-o=jsonpath={.allowVolumeExpansion}']), 'true');
+  const verbs = await server.kubectl(['get', '-n=kube-system', 'role/system:coredns', '-o=jsonpath={..verbs}']);
+  t.notMatch(verbs, 'create', 'the DNS cannot create Services');
+  const keyFile = keyFileOf(server.dataDir);
+  if (existsSync(keyFile)) t.ok('checksum' in JSON.parse(readFileSync(keyFile, 'utf8')), 'the keys have a checksum');
 }
 
 if (onOwnHost(t, import.meta.url, 900_000)) {
@@ -38,12 +49,14 @@ if (onOwnHost(t, import.meta.url, 900_000)) {
         await eventually("the agent runs the release's pod", () => inDatabase(server, 'echo runs'));
         await checkContents(t, server, { objects, history });
         await checkVolume(t, server);
+        await checkMigrated(t, server);
         t.strictSame([server, agent].map(formatOf), formats, 'the formats have not changed');
         for (const node of [agent, server]) await node.kill();
 
         await spare.balsactlOutput('snapshot', 'restore', snapshotFile, '--role=server', ...restoreFlags(spare));
         await spare.start(90_000, ['--role=server']);
         await checkContents(t, spare, { objects });
+        await checkMigrated(t, spare);
       }),
     );
 }

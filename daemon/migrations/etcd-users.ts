@@ -1,18 +1,16 @@
-import { MetaResult, MetaUpdate } from '../../../proto/generated/balsa/store/store.ts';
-import { Role, User } from '../../../proto/generated/etcd/auth.ts';
-import type { Logger } from '../../lib/logger.ts';
-import { retry } from '../../lib/retry.ts';
-import type { EmbeddedStore } from '../embedded/embedded-store.ts';
+// Builds before 0.1.0 kept the users and roles of the store's etcd API in JSON of their own.
+import { MetaUpdate } from '../../proto/generated/balsa/store/store.ts';
+import { Role, User } from '../../proto/generated/etcd/auth.ts';
+import { EmbeddedStore } from '../store/embedded/embedded-store.ts';
 import {
-  earlierRolePrefix,
   earlierState,
-  earlierUserPrefix,
   enabledKey,
   type Records,
   revisionKey,
   rolePrefix,
   userPrefix,
-} from './auth-layout.ts';
+} from '../store/etcd/auth-layout.ts';
+import type { MigrationContext } from './context.ts';
 
 interface EarlierUser {
   readonly name: string;
@@ -26,7 +24,8 @@ interface EarlierRole {
   readonly permissions: readonly { readonly type: 0 | 1 | 2; readonly key: string; readonly rangeEnd: string }[];
 }
 
-const retryIntervalMs = 500;
+const earlierUserPrefix = 'auth/user/';
+const earlierRolePrefix = 'auth/role/';
 
 /** The earlier records as they are kept now; undefined: there are none, or they have been carried over. */
 function carriedOver(records: Records): MetaUpdate | undefined {
@@ -59,33 +58,15 @@ function carriedOver(records: Records): MetaUpdate | undefined {
         return { key: `${rolePrefix}${name}`, value: Buffer.from(role.finish()) };
       }),
     ],
-    // The old records stay, because members that still run the earlier version read them.
     deletes: [],
     expected: { key: revisionKey, value: Buffer.alloc(0) },
   };
 }
 
-/**
- * Carries users and roles of an earlier version over, through the log: once for the cluster, whichever of its members comes first.
- * Tries again until there is a leader.
- */
-export async function migrateAuth(store: EmbeddedStore, signal: AbortSignal, logger: Logger): Promise<void> {
-  const migrate = async (): Promise<void> => {
-    if (signal.aborted) return;
-    // By then what was committed before the start is applied.
-    await store.thread.confirmRead();
-    const update = carriedOver(store.native);
-    if (update === undefined) return;
-    const { refused } = MetaResult.decode(await store.write('meta', MetaUpdate.encode(update).finish()));
-    if (!refused)
-      logger.info({ records: update.puts.length }, 'migrated the etcd users and roles of an earlier version');
-  };
-  await retry(migrate, {
-    intervalMs: retryIntervalMs,
-    ref: false,
-    isRetryable: () => !signal.aborted,
-    onRetry: (err) => logger.debug({ err }, 'cannot migrate the etcd users and roles yet'),
-  }).catch((error: unknown) => {
-    if (!signal.aborted) throw error;
-  });
+export async function migrate({ store }: Pick<MigrationContext, 'store'>): Promise<void> {
+  if (!(store instanceof EmbeddedStore)) return;
+  // By then all that was committed is applied.
+  await store.thread.confirmRead();
+  const update = carriedOver(store.native);
+  if (update !== undefined) await store.write('meta', MetaUpdate.encode(update).finish());
 }

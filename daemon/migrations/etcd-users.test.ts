@@ -1,13 +1,14 @@
 import t from 'tap';
-import { MetaUpdate } from '../../../proto/generated/balsa/store/store.ts';
-import { AuthenticateRequest, PutRequest, RangeRequest } from '../../../proto/generated/etcd/messages.ts';
-import { createLogger } from '../../lib/logger.ts';
-import type { Caller } from '../../transport/grpc/server.ts';
-import { type RunningStore, startEmbeddedStore } from '../embedded/embedded.ts';
-import type { EmbeddedStore } from '../embedded/embedded-store.ts';
-import { authMethods } from './auth.ts';
-import { AuthGate } from './auth-gate.ts';
-import { AuthRecords } from './auth-records.ts';
+import { MetaUpdate } from '../../proto/generated/balsa/store/store.ts';
+import { AuthenticateRequest, PutRequest, RangeRequest } from '../../proto/generated/etcd/messages.ts';
+import { createLogger } from '../lib/logger.ts';
+import { type RunningStore, startEmbeddedStore } from '../store/embedded/embedded.ts';
+import type { EmbeddedStore } from '../store/embedded/embedded-store.ts';
+import { authMethods } from '../store/etcd/auth.ts';
+import { AuthGate } from '../store/etcd/auth-gate.ts';
+import { AuthRecords } from '../store/etcd/auth-records.ts';
+import type { Caller } from '../transport/grpc/server.ts';
+import { migrate } from './etcd-users.ts';
 
 /** As the first versions wrote them: `al` with the password `pass` may read below `a/`. */
 const earlier = {
@@ -52,7 +53,8 @@ t.test('users and roles of an earlier version go on to count', async (t) => {
   const range = (key: string) =>
     Buffer.from(RangeRequest.encode(RangeRequest.fromPartial({ key: Buffer.from(key) })).finish());
   t.throws(() => gate.range(range('a/1'), caller({})), /user name is empty/);
-  while (gate.records.user('al') === undefined) await new Promise((resolve) => setTimeout(resolve, 5));
+  await migrate({ store });
+  await migrate({ store });
 
   t.equal(gate.records.revision(), 10n);
   t.same(
