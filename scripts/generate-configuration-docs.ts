@@ -1,6 +1,7 @@
 // Writes docs/reference/configuration.md from the options table: node --import=tsx scripts/generate-configuration-docs.ts
+
 import { writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import {
   type Config,
   kebab,
@@ -10,7 +11,7 @@ import {
   optionRows,
 } from '../daemon/config/options.ts';
 
-export const pagePath = fileURLToPath(new URL('../docs/reference/configuration.md', import.meta.url));
+export const pagePath = join(import.meta.dirname, '../docs/reference/configuration.md');
 
 /** The types whose name does not tell their format. */
 const formats: Readonly<Partial<Record<OptionKind, string>>> = {
@@ -211,4 +212,4 @@ These can be turned on or off: ${admissionPlugins.map(code).join(', ')}.
 ${table(['type', 'format'], Object.entries(formats))}
 `;
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) writeFileSync(pagePath, configurationPage());
+if (process.argv[1] === import.meta.filename) writeFileSync(pagePath, configurationPage());

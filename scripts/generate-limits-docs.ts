@@ -1,10 +1,11 @@
 // Writes the last section of docs/reference/limits.md from the table of fields: node --import=tsx scripts/generate-limits-docs.ts
+
 import { readFileSync, writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { kebab } from '../daemon/config/options.ts';
 import { type Row, rows } from '../test/fields/table.ts';
 
-export const pagePath = fileURLToPath(new URL('../docs/reference/limits.md', import.meta.url));
+export const pagePath = join(import.meta.dirname, '../docs/reference/limits.md');
 
 const marker = '<!-- Generated from the table of fields to the end of the page; do not edit. -->';
 
@@ -43,5 +44,4 @@ A dropped field is not stored, as in upstream's default configuration.
 ${lines.join('\n')}
 `;
 
-if (process.argv[1] === fileURLToPath(import.meta.url))
-  writeFileSync(pagePath, limitsPage(readFileSync(pagePath, 'utf8')));
+if (process.argv[1] === import.meta.filename) writeFileSync(pagePath, limitsPage(readFileSync(pagePath, 'utf8')));

@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { parse } from 'yaml';
 import { readKubeconfig, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
@@ -150,7 +149,7 @@ t.test('under sudo, the command writes as the caller', { timeout: 300_000 }, asy
   fs.chownSync(home, uid, gid);
   fs.writeFileSync(admin, writeKubeconfig('balsa', 'kubernetes-admin', source), { mode: 0o600 });
   const env = { HOME: home, KUBECONFIG: admin, SUDO_UID: String(uid), SUDO_GID: String(gid) };
-  const main = fileURLToPath(new URL('../../dist/balsactl.js', import.meta.url));
+  const main = join(import.meta.dirname, '../../dist/balsactl.js');
   const { stderr } = spawnSync(process.execPath, [main, 'kubeconfig'], { env, encoding: 'utf8' });
   t.match(stderr, /^hint: kubectl reads another file/);
   t.strictSame(readKubeconfig(join(home, '.kube/config')), source);

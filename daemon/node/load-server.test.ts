@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { build } from 'esbuild';
 import t from 'tap';
 
@@ -7,7 +7,7 @@ const serverOnly =
 
 t.test("an agent does not load the server's modules", async (t) => {
   const { metafile } = await build({
-    absWorkingDir: fileURLToPath(new URL('../..', import.meta.url)),
+    absWorkingDir: join(import.meta.dirname, '../..'),
     entryPoints: ['daemon/main.ts'],
     bundle: true,
     platform: 'node',

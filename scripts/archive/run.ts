@@ -1,9 +1,8 @@
 import { execFile } from 'node:child_process';
-import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
-export const projectRoot = fileURLToPath(new URL('../..', import.meta.url));
+export const projectRoot = join(import.meta.dirname, '../..');
 
 /** npm runs scripts in the project's root, whichever directory the user is in. */
 export const usersPath = (path: string): string => resolve(process.env['INIT_CWD'] ?? '', path);

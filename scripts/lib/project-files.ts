@@ -1,8 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-export const projectRoot = fileURLToPath(new URL('../..', import.meta.url));
+export const projectRoot = join(import.meta.dirname, '../..');
 
 /** Directories that tools write, as in .gitignore. */
 const generated = new Set([

@@ -1,6 +1,7 @@
 // The full run takes more than a day, so it is a rotation: each run takes the jobs whose last pass is oldest.
+
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { Random } from '../../test/rigs/simulation/random.ts';
 import { type Cost, recordedCost } from './costs.ts';
 import type { Job } from './jobs.ts';
@@ -16,7 +17,7 @@ export class Rotation {
   readonly #path: string;
   readonly #passes: Map<string, LastPass>;
 
-  constructor(path = fileURLToPath(new URL('rotation.json', import.meta.url))) {
+  constructor(path = join(import.meta.dirname, 'rotation.json')) {
     this.#path = path;
     this.#passes = new Map(Object.entries(JSON.parse(readFileSync(path, 'utf8'))));
   }

@@ -2,7 +2,6 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { newCa, servingCertificate } from '../../daemon/api/testing/certificates.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import {
@@ -27,7 +26,7 @@ const options = new Options(['only', 'creates']);
 const sides = options.choices('only', ['balsa', 'kubernetes']);
 const creates = options.count('creates', sized(500, 5));
 const warmUp = Math.ceil(creates / 2);
-const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
+const path = (relative: string): string => join(import.meta.dirname, relative);
 
 // Downloads come first: the private network has no way out.
 const webhook = sides.has('kubernetes') ? buildGoProgram('webhook', [path('plugins/webhook.go')]) : '';

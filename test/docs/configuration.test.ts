@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { kebab, type OptionRow, optionRows } from '../../daemon/config/options.ts';
 import { configurationPage, pagePath } from '../../scripts/generate-configuration-docs.ts';
@@ -14,7 +14,7 @@ t.test('configuration.md is current', async (t) => {
 });
 
 t.test('configuration.md has a row for each flag and command of balsad --help-all, and no other', async (t) => {
-  const balsad = fileURLToPath(new URL('../../dist/balsad.js', import.meta.url));
+  const balsad = join(import.meta.dirname, '../../dist/balsad.js');
   const help = execFileSync(process.execPath, [balsad, '--help-all'], { encoding: 'utf8' });
   t.strictSame(matches(page, /^\| `(--[\w-]+)`/gm).sort(), matches(help, /^ {2}(?:-\w, )?(--[\w-]+)/gm).sort());
   t.strictSame(

@@ -1,13 +1,12 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { unmountBelow } from './namespace.ts';
 import { makeFileSystem, mountFileSystem } from './volumes.ts';
 
 const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim();
 
-const slowDiskScript = fileURLToPath(new URL('slow-disk.py', import.meta.url));
+const slowDiskScript = join(import.meta.dirname, 'slow-disk.py');
 
 export type DiskFault = 'read-only' | 'slow' | 'hung' | 'full';
 

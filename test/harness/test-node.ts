@@ -15,7 +15,6 @@ import {
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { defaultDataDir, defaultRunDir } from '../../daemon/config/default-directories.ts';
 import { eventually, slowness } from '../../daemon/lib/testing/eventually.ts';
@@ -27,7 +26,7 @@ import { OtherRuntime, otherRuntime, type RuntimePlace } from './other-runtime.t
 import { isOnOwnHost } from './own-host.ts';
 import { onEtcd, TestEtcd } from './test-etcd.ts';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
+const root = join(import.meta.dirname, '../..');
 
 /** Debian's kubectl, unpacked by the set-up. */
 const oldKubectl = join(root, 'node_modules/.cache/balsa/kubectl-old/usr/bin/kubectl');

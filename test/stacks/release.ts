@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { cached } from '../../scripts/lib/cache.ts';
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { rocksdbMajor } from '../../scripts/prerequisites.mjs';
@@ -25,7 +24,7 @@ export const releases: readonly Release[] = [
 
 export const previousRelease: Release = releases.at(-1)!;
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
+const root = join(import.meta.dirname, '../..');
 
 const condaNode = (): string => join(condaEnvironment(['nodejs=26']), 'bin/node');
 

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { backUpDirectory } from '../../daemon/volumes/backups/restic/back-up.ts';
@@ -28,7 +27,7 @@ const [sshdPackage, rclone] = [fetched.sshd(), join(fetched.rclone(), 'bin/rclon
 // The servers get no network but loopback, and their processes and files end with the test.
 if (process.pid !== 1) {
   const namespaces = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child'];
-  const self = [process.execPath, '--import=tsx', fileURLToPath(import.meta.url)];
+  const self = [process.execPath, '--import=tsx', import.meta.filename];
   process.exit(spawnSync('unshare', [...namespaces, ...self], { stdio: 'inherit' }).status ?? 1);
 }
 const { default: t } = await import('tap');

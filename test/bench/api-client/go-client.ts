@@ -1,11 +1,10 @@
 import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { buildGoProgram, clientGoPackage, goFlags, goToolchain } from '../common/go.ts';
 
-const source = fileURLToPath(new URL('client.go', import.meta.url));
+const source = join(import.meta.dirname, 'client.go');
 
 export interface ClientResult {
   readonly perSecond: number;

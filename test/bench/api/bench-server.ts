@@ -3,7 +3,6 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { constants, monitorEventLoopDelay, PerformanceObserver } from 'node:perf_hooks';
-import { fileURLToPath } from 'node:url';
 import { startTestingServer, type TestingServer } from '../../../daemon/api/testing/server.ts';
 import { configmaps, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
@@ -87,7 +86,7 @@ export async function startBenchServer(): Promise<BenchServer> {
     client: server.api.clientFor({ name: 'bench', groups: ['system:masters'] }),
     async run(load, onReady) {
       // A process for each: what it leaves behind costs the next nothing.
-      const generator = fork(fileURLToPath(new URL('./load.js', import.meta.url)));
+      const generator = fork(join(import.meta.dirname, 'load.js'));
       try {
         return await new Promise<LoadResult>((resolve, reject) => {
           generator.on('message', (message: LoadResult | { ready: true }) => {

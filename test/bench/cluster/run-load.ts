@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import type { Programs } from '../../harness/test-node.ts';
 import { type Scope, withCleanUp } from '../common/clean-up.ts';
 import { apiUrl, ControlPlane, programsOf, startBalsa, startKubernetes } from '../common/control-planes.ts';
@@ -94,7 +93,7 @@ const starts = {
 } as const;
 
 export function buildLoadProgram(): string {
-  const directory = fileURLToPath(new URL('.', import.meta.url));
+  const directory = import.meta.dirname;
   const sources = readdirSync(directory).filter((name) => name.endsWith('.go'));
   return buildGoProgram(
     'cluster-load',

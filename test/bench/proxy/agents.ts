@@ -1,9 +1,10 @@
 // Balsa's agent and kube-proxy, timed from outside: a Service counts as written when a connection to it reaches its endpoint.
+
 import { spawn } from 'node:child_process';
 import { on, once } from 'node:events';
 import { createServer, type Server as Listener, type Socket } from 'node:net';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import type { TestNode } from '../../harness/test-node.ts';
@@ -24,7 +25,7 @@ const changes = sized(9, 1);
 const changesBudgetMs = 20_000;
 
 function startCaller(scope: Scope, host: TestNode): (order: Order) => Promise<unknown> {
-  const program = fileURLToPath(new URL('caller.ts', import.meta.url));
+  const program = join(import.meta.dirname, 'caller.ts');
   const child = spawn(...host.namespace.enter([process.execPath, ...process.execArgv, program]), {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });

@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { createTestNode, eventually, kubectls, requireRoot } from '../../harness/test-node.ts';
@@ -10,7 +10,7 @@ requireRoot();
 t.setTimeout(300_000);
 t.jobs = 1;
 
-const manifest = readFileSync(fileURLToPath(new URL('../../../docs/examples/web.yaml', import.meta.url)), 'utf8');
+const manifest = readFileSync(join(import.meta.dirname, '../../../docs/examples/web.yaml'), 'utf8');
 const node = createTestNode(t);
 await node.start();
 t.ok(kubectls.length > 0, 'there is a kubectl');

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { isFullRun } from '../../harness/short-form.ts';
@@ -28,7 +27,7 @@ const kubectl = (command: string) => node.kubectl(command.split(' '), { timeout 
 const lines = async (command: string) => (await kubectl(`${command} --no-headers`)).split('\n').filter(Boolean);
 
 async function scanner(step: string, count: number): Promise<number> {
-  const program = [process.execPath, ...typeScriptFlags, fileURLToPath(new URL('scanner.ts', import.meta.url))];
+  const program = [process.execPath, ...typeScriptFlags, join(import.meta.dirname, 'scanner.ts')];
   const printed = await node.namespace
     .exec([...program, node.kubeconfig, step, String(count)], { timeout })
     .catch((error) => {

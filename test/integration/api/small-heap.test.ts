@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { workload } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
@@ -44,7 +44,7 @@ await t.test('a server outlives a Deployment and readers that are too much for i
   await fill();
   t.ok((await pods()) > 40, `the limit is ${limit}`);
   const before = peakMebibytes();
-  const readers = fileURLToPath(new URL('stalled-readers.ts', import.meta.url));
+  const readers = join(import.meta.dirname, 'stalled-readers.ts');
   await server.namespace
     .exec([node!, ...typeScriptFlags, readers, server.kubeconfig], { timeout: 300_000 })
     .catch((error) => {

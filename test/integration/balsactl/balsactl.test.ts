@@ -2,7 +2,6 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { startingWith } from '../../../daemon/lib/testing/starting-with.ts';
@@ -17,8 +16,8 @@ const node = createTestNode(t);
 
 const balsactl = node.balsactlOutput;
 
-const balsactlProgram = fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url));
-const web = readFileSync(fileURLToPath(new URL('../../../docs/examples/web.yaml', import.meta.url)), 'utf8');
+const balsactlProgram = join(import.meta.dirname, '../../../dist/balsactl.js');
+const web = readFileSync(join(import.meta.dirname, '../../../docs/examples/web.yaml'), 'utf8');
 
 await t.test('apply, and wait for the rollout', async (t) => {
   await node.start();

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { createReadStream, readFileSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { parse } from 'yaml';
 import { examples } from '../../../ctl/help/examples.ts';
@@ -61,7 +60,7 @@ const addedFlags: readonly (readonly [RegExp, ...string[]])[] = [
   [/^snapshot restore --backup-config/, `--data-dir=${inDirectory('from-repository')}`],
 ];
 
-const script = fileURLToPath(new URL('in-one-process.ts', import.meta.url));
+const script = join(import.meta.dirname, 'in-one-process.ts');
 const runner = spawn(...node.namespace.enter([process.execPath, ...process.execArgv, script, node.directory]), {
   env: { ...env, TMPDIR: process.env['TMPDIR'], SUDO_UID: undefined, SUDO_USER: undefined },
   stdio: ['ignore', 'ignore', 'inherit', 'ipc'],

@@ -1,5 +1,5 @@
 // The short form of `npm run rig -- mistakes`: the first mistakes of one seed, and the applications untouched.
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -12,7 +12,7 @@ import { failuresOf, tableOf } from '../../rigs/mistakes/report.ts';
 
 requireRoot();
 await prepare();
-const dist = fileURLToPath(new URL('../../../dist', import.meta.url));
+const dist = join(import.meta.dirname, '../../../dist');
 
 if (inPrivateNetwork(t, import.meta.url))
   await t.test('why names generated mistakes, its commands do no harm, and it raises no false alarm', async (t) => {

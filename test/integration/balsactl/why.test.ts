@@ -45,7 +45,7 @@ t.teardown(() => {
   return cluster.stop();
 });
 
-writeFileSync(join(directory, 'balsactl'), `#!/bin/sh\nexec "${process.execPath}" "${root}dist/balsactl.js" "$@"\n`, {
+writeFileSync(join(directory, 'balsactl'), `#!/bin/sh\nexec "${process.execPath}" "${root}/dist/balsactl.js" "$@"\n`, {
   mode: 0o755,
 });
 

@@ -4,7 +4,6 @@ import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { imageRelayPath } from '../../../daemon/apimachinery/balsa/image-sharing.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -38,7 +37,7 @@ async function serve(text: string, port: number): Promise<string> {
   const layout = join(server.directory, text);
   mkdirSync(layout);
   execFileSync('tar', ['-xf', await archiveOf('any:1', text), '-C', layout]);
-  const program = fileURLToPath(new URL('../../rigs/power-cuts/registry.ts', import.meta.url));
+  const program = join(import.meta.dirname, '../../rigs/power-cuts/registry.ts');
   const command = [process.execPath, '--import=tsx', program, layout, String(port)];
   const child = spawn(...registryHost.enter(command), { stdio: 'ignore' });
   t.teardown(() => void child.kill());

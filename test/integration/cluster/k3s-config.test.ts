@@ -1,8 +1,9 @@
 // Two servers and an agent that are given the files of k3s. The first is installed, and then k3s-uninstall.sh has its way.
+
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { loadConfig } from '../../../daemon/config/config.ts';
 import { write } from '../../harness/files.ts';
@@ -11,7 +12,7 @@ import { createTestNodes, requireRoot, type TestNode } from '../../harness/test-
 
 requireRoot();
 
-const balsactl = fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url));
+const balsactl = join(import.meta.dirname, '../../../dist/balsactl.js');
 const token = randomBytes(24).toString('hex');
 const files = {
   'config.yaml': `cluster-init: true

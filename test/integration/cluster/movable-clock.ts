@@ -2,9 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const source = fileURLToPath(new URL('movable-clock.c', import.meta.url));
+const source = join(import.meta.dirname, 'movable-clock.c');
 const day = 86_400;
 
 /** A wall clock for some processes alone, which runs as the host's does and can be set while they run. */

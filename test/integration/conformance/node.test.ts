@@ -3,8 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { request } from 'undici';
@@ -30,7 +29,7 @@ function routeThrough({ name }: TestNode): void {
 
 /** A pod that runs echo-server.mjs on the host's Node.js. */
 function echoPod(app: string, hostIP: string, protocol: string): Json {
-  const script = fileURLToPath(new URL('echo-server.mjs', import.meta.url));
+  const script = join(import.meta.dirname, 'echo-server.mjs');
   const paths = [...new Set(['/usr', '/lib', '/lib64', dirname(dirname(process.execPath)), script])].filter(existsSync);
   const probe = { periodSeconds: 1, timeoutSeconds: 60 };
   const container = {

@@ -2,7 +2,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 import t from 'tap';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot } from '../../harness/test-node.ts';
@@ -17,7 +16,7 @@ async function stallClients(t, node) {
     .filter((line) => line.includes(`pid=${node.pid},`))
     .map((line) => line.split(/\s+/)[3].replace(/^(\*|0\.0\.0\.0|\[::\]):/, '127.0.0.1:'));
   t.match(addresses.join(), ':10250');
-  const script = fileURLToPath(new URL('stalled-clients.mjs', import.meta.url));
+  const script = join(import.meta.dirname, 'stalled-clients.mjs');
   const clients = spawn(...node.namespace.enter([process.execPath, script, node.kubeconfig, ...addresses]), {
     stdio: ['pipe', 'pipe', 'inherit'],
   });

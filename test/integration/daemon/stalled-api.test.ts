@@ -1,6 +1,5 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { builtPrograms, createTestNodesOf, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
@@ -13,7 +12,7 @@ t.jobs = 1;
 const stallTime = 6000;
 
 const [node, ...balsad] = builtPrograms.balsad as [string, ...string[]];
-const stall = `--import=${fileURLToPath(new URL('stall.mjs', import.meta.url))}`;
+const stall = `--import=${join(import.meta.dirname, 'stall.mjs')}`;
 const programs = { ...builtPrograms, balsad: [node, stall, ...balsad] };
 const servers = createTestNodesOf(t, programs, 3) as [TestNode, TestNode, TestNode];
 const [leader, follower, asked] = servers;

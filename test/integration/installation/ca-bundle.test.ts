@@ -1,12 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
-const environment = fileURLToPath(new URL('../../../deploy/archive/environment', import.meta.url));
+const environment = join(import.meta.dirname, '../../../deploy/archive/environment');
 
 /** The bundle that the archive's launcher names on a host with only these files. */
 function bundleAmong(files: Record<string, string>, env: object = {}): string {

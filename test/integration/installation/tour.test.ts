@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { slowness } from '../../../daemon/lib/testing/eventually.ts';
 import { SmallHost } from '../../harness/small-host.ts';
@@ -10,7 +10,7 @@ requireRoot();
 t.setTimeout(300_000 * slowness);
 t.jobs = 1;
 
-const manifest = readFileSync(fileURLToPath(new URL('../../../docs/examples/web.yaml', import.meta.url)), 'utf8');
+const manifest = readFileSync(join(import.meta.dirname, '../../../docs/examples/web.yaml'), 'utf8');
 const limitMiB = 512;
 const host = new SmallHost(t, limitMiB);
 const node = createTestNodesOf(t, { ...builtPrograms, balsad: host.enter(builtPrograms.balsad) }, 1)[0]!;

@@ -2,7 +2,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { lacksCapSysResource, usesSystemdCgroups } from '../../../daemon/kubelet/runtime/containerd/config.ts';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
@@ -19,7 +18,7 @@ mkdirSync(node.runDir, { recursive: true });
 mkdirSync(join(place, 'conf.d'), { recursive: true });
 
 // Where it runs matters to this host alone: as root without all capabilities, and without leaving network namespaces in /run/netns.
-const shipped = readFileSync(fileURLToPath(new URL('../../../deploy/containerd.toml', import.meta.url)), 'utf8');
+const shipped = readFileSync(join(import.meta.dirname, '../../../deploy/containerd.toml'), 'utf8');
 writeFileSync(
   join(place, 'conf.d/balsa.toml'),
   shipped

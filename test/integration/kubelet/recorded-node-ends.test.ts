@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { spawnTest } from '../../harness/child-test.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -21,7 +20,7 @@ if (node === undefined) {
   t.setTimeout(timeout);
   t.jobs = Object.keys(nodePlans).length;
   for (const name of Object.keys(nodePlans)) {
-    const command = [process.execPath, ...process.execArgv, fileURLToPath(import.meta.url)];
+    const command = [process.execPath, ...process.execArgv, import.meta.filename];
     spawnTest(t, name, command, { env: { BALSA_ENDS_NODE: name }, timeout });
   }
 } else if (inPrivateNetwork(t, import.meta.url))

@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { Switch } from '../../harness/namespace.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
@@ -16,7 +16,7 @@ t.teardown(() => {
   wires.destroy();
 });
 
-const netlinkModule = fileURLToPath(new URL('../../../daemon/netlink/netlink.ts', import.meta.url));
+const netlinkModule = join(import.meta.dirname, '../../../daemon/netlink/netlink.ts');
 /** Calls netlink on a host. */
 const netlink = (
   host: typeof client,

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
@@ -40,7 +39,7 @@ await t.test('no request fails while balsad is stopped, killed, frozen or withou
     await eventuallySucceeds(url, () => agent.namespace.exec(['curl', '-fsS', '-m', '5', url]));
   const responders = respondersOf();
 
-  const script = fileURLToPath(new URL('steady-traffic.ts', import.meta.url));
+  const script = join(import.meta.dirname, 'steady-traffic.ts');
   const targets = JSON.stringify({ name: 'web.default.svc.cluster.local', urls, keepAliveUrl: ingress });
   const traffic = spawn(...agent.namespace.enter([process.execPath, ...typeScriptFlags, script, targets]));
   await once(traffic.stderr, 'data');

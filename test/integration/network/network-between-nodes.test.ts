@@ -2,8 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import path, { join } from 'node:path';
 import t from 'tap';
 import { routingAnnotation } from '../../../daemon/apimachinery/balsa/pod-network.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
@@ -56,7 +55,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     spec: { podCIDR: podCidr, podCIDRs: [podCidr] },
     status: { addresses: [{ type: 'InternalIP', address: ip }] },
   }));
-  const program = fileURLToPath(new URL('lab/node-network.ts', import.meta.url));
+  const program = join(import.meta.dirname, 'lab/node-network.ts');
   for (const { name, ip, gateway, link } of nodes) {
     const namespace = `bn-${name}`;
     run('ip', 'netns', 'add', namespace);

@@ -1,7 +1,8 @@
 // The judge of reachability and the announcer on real kernels: three nodes, a client, and a backend outside the nodes.
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { drainedLabel } from '../../../daemon/apimachinery/balsa/drained-label.ts';
 import { routingAnnotation } from '../../../daemon/apimachinery/balsa/pod-network.ts';
@@ -20,7 +21,7 @@ const eventually = eventuallyWithin(40_000, 200);
 const wires = new Switch(`balsa-pf-${process.pid}`, '10.79.0');
 const address = `${wires.prefix}.200`;
 const directory = t.testdir();
-const program = fileURLToPath(new URL('./lab/pool-node.ts', import.meta.url));
+const program = join(import.meta.dirname, 'lab/pool-node.ts');
 const members = succession(address, ['x', 'y', 'z']).map((name, index) => {
   const host = wires.plug(`${wires.name}-${name}`);
   const command = [process.execPath, ...typeScriptFlags, program, name, `${directory}/${name}`, host.address, address];

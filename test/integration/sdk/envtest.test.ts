@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -20,7 +19,7 @@ t.setTimeout(300_000);
 const run = promisify(execFile);
 const home = mkdtempSync(join(tmpdir(), "balsa envtest's-"));
 const env = { PATH: process.env['PATH'], HOME: home };
-const balsactl = fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url));
+const balsactl = join(import.meta.dirname, '../../../dist/balsactl.js');
 const writeAssets = (...args: string[]) => run(process.execPath, [balsactl, 'dev', 'envtest', ...args], { env });
 const assets = (await writeAssets()).stdout.trimEnd();
 

@@ -5,7 +5,6 @@ import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -38,7 +37,7 @@ t.teardown(async () => {
 const run = promisify(execFile);
 const env = { PATH: process.env['PATH'], TMPDIR: temporary, HOME: directory, KUBECONFIG: cluster.kubeconfigPath };
 const kubectl = async (...args: string[]) => (await run('kubectl', args, { env })).stdout;
-const balsactlPath = fileURLToPath(new URL('../../../dist/balsactl.js', import.meta.url));
+const balsactlPath = join(import.meta.dirname, '../../../dist/balsactl.js');
 const balsactl = (...args: string[]) => run(process.execPath, [balsactlPath, ...args], { env });
 
 const simulatedPod = (name: string, simulation = '', spec = {}, container = {}) =>

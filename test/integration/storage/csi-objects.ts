@@ -1,11 +1,10 @@
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, join } from 'node:path';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 
 /** Everything that a cluster needs of a driver, written as its makers write it: paths below /var/lib/kubelet, no more said. */
 export const driverName = 'bind.csi.balsa.test';
 
-const project = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '');
+const project = join(import.meta.dirname, '../../..');
 
 /** Node.js and the project come from the host: there is no image with them. */
 const borrowed = [...new Set(['/usr', '/lib', '/lib64', '/bin', dirname(dirname(process.execPath)), project])];

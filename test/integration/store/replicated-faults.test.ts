@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { type Namespace, Switch } from '../../harness/namespace.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
@@ -16,7 +15,7 @@ import type { Joining } from './store-member.ts';
 // is full or has changed a bit. Clients on a fourth host reach all of them and see, whatever happens, one store that does one thing after the other.
 
 t.setTimeout(900_000);
-const program = (name: string) => fileURLToPath(new URL(`${name}.ts`, import.meta.url));
+const program = (name: string) => join(import.meta.dirname, `${name}.ts`);
 const directory = mkdtempSync(join(tmpdir(), 'balsa-faults-'));
 const network = new Switch(`faults${process.pid}`, '10.98.0');
 const hosts = ['a', 'b', 'c'].map((name) => network.plug(`faults${process.pid}${name}`));

@@ -3,14 +3,13 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { Random } from '../../rigs/simulation/random.ts';
 
-const writer = fileURLToPath(new URL('store-crash-writer.ts', import.meta.url));
+const writer = join(import.meta.dirname, 'store-crash-writer.ts');
 
 /** Lets the writer write until so much was acknowledged, and kills it in the middle of the rest. */
 async function writeUntilKilled(

@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { onOwnHost } from '../../harness/own-host.ts';
@@ -39,7 +39,7 @@ const signsOfLife: Record<string, readonly string[]> = {
 
 if (onOwnHost(t, import.meta.url, 1_200_000)) {
   const findings = new Findings();
-  const dist = fileURLToPath(new URL('../../../dist', import.meta.url));
+  const dist = join(import.meta.dirname, '../../../dist');
   const rig = await startRig(t, dist, findings, { settleMs: 30_000, share: 0.25 });
   const { admin } = rig.cluster;
   const news = (from: number): string[] =>

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { newCa, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
@@ -31,7 +31,7 @@ export interface Cluster {
 }
 
 export const historyMaxBytes = 8 << 20;
-const here = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+const here = (file: string): string => join(import.meta.dirname, file);
 
 /** The command line of one of the programs in `peers/`. */
 export const peerProgram = (name: string): string[] => [process.execPath, ...typeScriptFlags, here(`peers/${name}.ts`)];

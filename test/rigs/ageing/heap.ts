@@ -2,14 +2,10 @@ import { readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import type { TestNode } from '../../harness/test-node.ts';
 
 /** Options of Node.js that let the functions below look into a balsad. */
-export const heapProbeOptions = [
-  '--expose-gc',
-  `--import=${fileURLToPath(new URL('heap-probe.mjs', import.meta.url))}`,
-];
+export const heapProbeOptions = ['--expose-gc', `--import=${join(import.meta.dirname, 'heap-probe.mjs')}`];
 
 export type Thread = 'main' | 'raft';
 

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import type { Namespace } from '../../harness/namespace.ts';
 import { eventually, type TestNode } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
@@ -76,7 +75,7 @@ class Load {
   }
 
   static async start(host: Namespace, target: LoadTarget): Promise<Load> {
-    const program = fileURLToPath(new URL('load.ts', import.meta.url));
+    const program = join(import.meta.dirname, 'load.ts');
     const [command, args] = host.enter([process.execPath, ...typeScriptFlags, program, JSON.stringify(target)]);
     const child = spawn(command, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     await once(child, 'message');

@@ -1,6 +1,5 @@
 // Reads random objects that the official Go client wrote (random/main.go) in both forms, and lets it read ours.
 import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { decodeProtobuf, openEnvelope } from '../../../daemon/api/protobuf/decode.ts';
 import { encodeObject, protobufSchemaName } from '../../../daemon/api/protobuf/envelope.ts';
 import { decodeObject } from '../../../daemon/apimachinery/codec/decode.ts';
@@ -21,7 +20,7 @@ const { seed, objects } = optionsOf('client-go-objects');
 function go(args: readonly string[], input: string): string {
   const { status, stdout } = spawnSync('go', ['run', './random', ...args], {
     env: { GO111MODULE: 'off', GOPATH: '/usr/share/gocode', ...process.env },
-    cwd: fileURLToPath(new URL('.', import.meta.url)),
+    cwd: import.meta.dirname,
     input,
     stdio: ['pipe', 'pipe', 'inherit'],
     maxBuffer: 1 << 30,

@@ -1,14 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { QemuMachine } from '../../harness/machines/qemu-machine.ts';
 import type { Cluster } from './cluster.ts';
 import { nfsOutage } from './nfs-outage.ts';
 import { test } from './progress.ts';
 import { unfitHost } from './unfit-host.ts';
 
-const workload = fileURLToPath(new URL('workload.yaml', import.meta.url));
+const workload = join(import.meta.dirname, 'workload.yaml');
 
 /** What that machine is answered there over HTTP: it has no curl. */
 const get = (machine: QemuMachine, address: string, port: number): Promise<string> =>

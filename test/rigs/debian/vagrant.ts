@@ -1,11 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Image } from '../../harness/machines/qemu-image.ts';
 import type { QemuMachine } from '../../harness/machines/qemu-machine.ts';
 
-const here = fileURLToPath(new URL('.', import.meta.url));
+const here = import.meta.dirname;
 
 /** Runs Vagrant with the project's Vagrantfile on machines that run already; see the Vagrantfile beside this. Yields its output. */
 export async function vagrant(

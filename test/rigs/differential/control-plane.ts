@@ -2,7 +2,6 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { startHollowKubelets } from '../../../daemon/node/testing/in-process-cluster.ts';
 import { eventually } from '../../harness/test-node.ts';
@@ -18,7 +17,7 @@ const tour: readonly (readonly [command: string, prints: RegExp])[] = [
   ['kubectl get nodes -o jsonpath={..podCIDR}', /10\.244\.\d+\.0\/24 10\.244/],
   ['kubectl create namespace tour', /created/],
   ['kubectl get configmaps,serviceaccounts', /kube-root-ca.crt.*default/s],
-  [`kubectl apply -f ${fileURLToPath(new URL('workloads.yaml', import.meta.url))}`, /created/],
+  [`kubectl apply -f ${join(import.meta.dirname, 'workloads.yaml')}`, /created/],
   ['kubectl rollout status deployment/web', /successfully/],
   ['kubectl rollout status daemonset/agent', /successfully/],
   ['kubectl rollout status statefulset/data', /complete/],

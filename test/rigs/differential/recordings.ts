@@ -1,8 +1,7 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const committed = fileURLToPath(new URL('recorded', import.meta.url));
+const committed = join(import.meta.dirname, 'recorded');
 const directory = process.env['BALSA_TEST_RECORDINGS'] ?? committed;
 export const renewsRecordings = directory === committed;
 

@@ -5,7 +5,6 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
 import { enterPrivateNetwork } from '../../harness/private-network.ts';
 import { choose, optionsOf } from '../program.ts';
@@ -69,7 +68,7 @@ if (options['no-recording']) recordInCopy(`build/differential/${wanted}`);
 
 if (wanted in nodeParts) {
   nodeProgram('kubelet');
-  const inRoot = { cwd: fileURLToPath(new URL('../../..', import.meta.url)), stdio: 'inherit' } as const;
+  const inRoot = { cwd: join(import.meta.dirname, '../../..'), stdio: 'inherit' } as const;
   const runs = nodeParts[wanted]!.map((args) => spawnSync(process.execPath, [...process.execArgv, ...args], inRoot));
   process.exit(runs.every(({ status }) => status === 0) ? 0 : 1);
 }

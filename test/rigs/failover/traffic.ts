@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { procFile } from '../../bench/common/processes.ts';
 import type { TestNode } from '../../harness/test-node.ts';
@@ -69,7 +69,7 @@ export async function startTraffic(scope: Scope, entry: TestNode, flows: readonl
   const podPid = await waitUntil('the client pod runs', () => entry.ownProcesses().find(isClientPod));
   const nameserver = /nameserver (\S+)/.exec(procFile(podPid, 'root/etc/resolv.conf')!)![1];
 
-  const program = [process.execPath, ...typeScriptFlags, fileURLToPath(new URL('client.ts', import.meta.url))];
+  const program = [process.execPath, ...typeScriptFlags, join(import.meta.dirname, 'client.ts')];
   for (const pid of [process.pid, podPid]) {
     const ownFlows = flows.filter(({ path }) => (path === 'from a pod') === (pid === podPid));
     if (ownFlows.length === 0) continue;

@@ -2,11 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import { fetched } from '../../harness/fetched-programs.ts';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
+const root = join(import.meta.dirname, '../../..');
 const sources = join(root, 'test/rigs/fuzz/targets');
 
 export const targets = readdirSync(sources).map((file) => file.replace(/\.ts$/, ''));

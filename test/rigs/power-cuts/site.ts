@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
@@ -48,7 +47,7 @@ export class PowerCutSite extends NodeSite {
     const { namespace, directory } = this.nodes[2]!;
     write(this.archive, await tarOf(await imageFiles(importedImage)));
     for (const [path, content] of Object.entries(await imageFiles(pulledImage))) write(join(directory, path), content);
-    const registry = fileURLToPath(new URL('registry.ts', import.meta.url));
+    const registry = join(import.meta.dirname, 'registry.ts');
     spawn(...namespace.enter([process.execPath, '--import=tsx', registry, directory]), { stdio: 'ignore' }).unref();
     this.disk.mount();
     const url = `"http://${namespace.address}:5000"`;

@@ -1,6 +1,7 @@
 // Stored data names its nodes, their addresses and their directories, so these are the same wherever it is written or opened.
+
 import { mkdirSync, rmSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { Switch } from '../../harness/namespace.ts';
 import { type Programs, TestNode } from '../../harness/test-node.ts';
 
@@ -10,8 +11,7 @@ export const snapshotFile = `${site}/release.snapshot`;
 /** The time of the recording, and the release's own answers. */
 export const expectedFile = `${site}/expected.json`;
 
-export const archiveOf = (version: string): string =>
-  fileURLToPath(new URL(`recordings/${version}.tar.xz`, import.meta.url));
+export const archiveOf = (version: string): string => join(import.meta.dirname, `recordings/${version}.tar.xz`);
 
 type Nodes = Record<'server' | 'agent' | 'spare', TestNode>;
 

@@ -1,6 +1,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
 export interface Reply {
   /** Who answered. */
@@ -33,7 +33,7 @@ export interface RequestOptions {
 /** Endpoints are chosen at random: so many requests miss one of three once in 10^10 tries. */
 export const enoughToMeetAll = 60;
 
-const agentFile = fileURLToPath(new URL('agent.mjs', import.meta.url));
+const agentFile = join(import.meta.dirname, 'agent.mjs');
 
 export function run(command: string, ...args: string[]): string {
   // A preloaded sanitizer is meant for our addon; `ip route` does not pass it.

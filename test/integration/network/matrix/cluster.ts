@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, join } from 'node:path';
 import type { Test } from 'tap';
 import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallySucceeds } from '../../../../daemon/lib/testing/eventually.ts';
@@ -40,7 +39,7 @@ export const ask = ({ node, ips }: Pick<EchoPod, 'node' | 'ips'>, action: string
   curl(node, '-d', JSON.stringify(input), `http://${ips[0]}:8080/${action}`);
 
 function echoObjects(name: string, nodeName: string, { cert, key }: KeyPair, { roundTripMs = 0 }: Network): object[] {
-  const script = fileURLToPath(new URL('pod-server.mjs', import.meta.url));
+  const script = join(import.meta.dirname, 'pod-server.mjs');
   const paths = [...new Set(['/usr', '/lib', '/lib64', dirname(dirname(process.execPath)), script])].filter(existsSync);
   const container = {
     command: [process.execPath, script],

@@ -1,6 +1,7 @@
 // One node in a home or a shop, where the provider decides on the way out and on the IPv6 prefix.
+
 import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { expectFields, expectText } from './checks.ts';
 import { ask, type Cluster } from './cluster.ts';
 import type { Network } from './networks.ts';
@@ -42,7 +43,7 @@ const narrowWayOut: Network = {
       `ip link set eth0 gso_max_segs 1
        nft 'table ip far { chain input { type filter hook input priority 0; ip protocol icmp drop; }; }'`,
     );
-    const program = fileURLToPath(new URL('pod-server.mjs', import.meta.url));
+    const program = join(import.meta.dirname, 'pod-server.mjs');
     const server = spawn(...far.enter([process.execPath, program]), { stdio: 'ignore' });
     topology.onDestroy(() => {
       server.kill();

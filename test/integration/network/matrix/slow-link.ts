@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { builtPrograms } from '../../../harness/test-node.ts';
 import type { Network } from './networks.ts';
 import { sh } from './topology.ts';
@@ -14,7 +14,7 @@ export const slowLink: Network = {
   roundTripMs,
   async build(topology) {
     const [near, far] = [topology.subnet('10.77.1'), topology.subnet('10.77.2')];
-    const script = fileURLToPath(new URL('delay-line.py', import.meta.url));
+    const script = join(import.meta.dirname, 'delay-line.py');
     const line = spawn(
       'nsenter',
       [`--net=/run/netns/${near.name}`, 'python3', script, 'slow', 'end', String(roundTripMs / 2000)],

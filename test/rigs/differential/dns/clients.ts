@@ -3,7 +3,6 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { cached } from '../../../../scripts/lib/cache.ts';
 import { condaEnvironment } from '../../../../scripts/lib/conda.ts';
 import { installOnHost } from '../../../../scripts/lib/debian.ts';
@@ -13,7 +12,7 @@ import { bindCommand, tsigSecret } from './bind.ts';
 export type Client = (name: string) => string[] | Promise<string[]>;
 
 function compiled(file: string, compiler: string, ...flags: string[]): Client {
-  const source = fileURLToPath(new URL(file, import.meta.url));
+  const source = join(import.meta.dirname, file);
   const directory = cached('dns-lookup', [compiler, readFileSync(source, 'utf8')], (draft) => {
     execFileSync(compiler, [...flags, '-o', join(draft, 'lookup'), source], {
       env: { ...process.env, CGO_ENABLED: '0' },

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { hostPort } from '../../../../daemon/lib/host-port.ts';
 import { cidrsContain, isIpv6 } from '../../../../daemon/lib/ip.ts';
 import type { RuleBackend } from '../../../../daemon/proxy/service-rules.ts';
@@ -8,7 +8,7 @@ import { Lab, outsideIp } from '../../../integration/network/lab/lab.ts';
 import { type Expected, observe, type ProxyUnderTest, silence } from './probes.ts';
 import { addresses, type Family, generateServices, topology } from './services.ts';
 
-export const recordingPath = fileURLToPath(new URL('../recorded/kube-proxy.jsonl', import.meta.url));
+export const recordingPath = join(import.meta.dirname, '../recorded/kube-proxy.jsonl');
 
 function balsaProxy(backend: RuleBackend): ProxyUnderTest {
   const table = new ServiceTable(topology);

@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { KubernetesObject, Resource } from '../../../../daemon/apimachinery/resource.ts';
 import { configmaps, deployments, jobs } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
@@ -6,7 +6,7 @@ import { eventually } from '../../../harness/test-node.ts';
 import { type SourceCluster, timeoutMs } from '../source/cluster.ts';
 import { staticDir } from '../source/layout.ts';
 
-const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const beside = (name: string): string => join(import.meta.dirname, name);
 
 export const chart = beside('chart');
 export const namespace = 'shop';

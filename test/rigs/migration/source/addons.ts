@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
 import type { Server } from './controllers.ts';
 import { writeWithDirectory } from './credentials.ts';
@@ -20,7 +19,7 @@ const templateValues: Readonly<Record<string, string>> = {
   PREFERRED_ADDRESS_TYPES: 'InternalIP,ExternalIP,Hostname',
 };
 
-const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const beside = (name: string): string => join(import.meta.dirname, name);
 
 /** Returns the manifests below a directory, without those that `--disable` names. */
 const manifestsIn = (directory: string, { disabled }: Server): string[] =>

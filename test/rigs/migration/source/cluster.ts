@@ -1,6 +1,5 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { namespaces, nodes } from '../../../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient, type HttpsClient } from '../../../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../../../daemon/client/kubeconfig.ts';
@@ -24,7 +23,7 @@ import { killNode, startAgent, startContainerd } from './node.ts';
 import { markNode } from './node-marks.ts';
 
 export const timeoutMs = 300_000;
-const supervisor = fileURLToPath(new URL('supervisor.ts', import.meta.url));
+const supervisor = join(import.meta.dirname, 'supervisor.ts');
 
 export interface SourceOptions {
   /**

@@ -2,7 +2,6 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { PersistentVolumeSpec } from '../../../../../daemon/apimachinery/types/core-v1.ts';
 import {
   configmaps,
@@ -57,7 +56,7 @@ async function startDriver(scope: Scope, lab: Lab): Promise<void> {
   const { name = '' } = lab.node.metadata;
   const spec = { attachRequired: false, podInfoOnMount: true, volumeLifecycleModes: ['Persistent', 'Ephemeral'] };
   await lab.client.create(csidrivers, { metadata: { name: driver }, spec });
-  const program = fileURLToPath(new URL('../../../../integration/storage/csi-driver.ts', import.meta.url));
+  const program = join(import.meta.dirname, '../../../../integration/storage/csi-driver.ts');
   const directories = [lab.directory, lab.directory, join(kubeletRoot(lab), 'plugins_registry'), dataDirectory];
   const server = await startServer(
     process.execPath,
