@@ -82,10 +82,7 @@ t.test('its informer and its watch', async (t) => {
       });
     }
   });
-  let ended = () => {};
-  const lastSeen = new Promise<void>((resolve) => {
-    ended = resolve;
-  });
+  const { promise: lastSeen, resolve: ended } = Promise.withResolvers<void>();
   const { metadata } = (await list()) as KubernetesObject;
   const controller = await watch.watch(
     path,

@@ -75,10 +75,7 @@ export class LeaseElection {
 
   /** The Lease is not released to another server until the returned function is called. */
   hold(): () => void {
-    let release = (): void => {};
-    const held = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: held, resolve: release } = Promise.withResolvers<void>();
     this.#holds.add(held);
     return () => {
       this.#holds.delete(held);

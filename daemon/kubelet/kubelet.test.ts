@@ -417,10 +417,7 @@ t.test('refuses a pod that is not for this node, whoever put it there', async (t
 t.test('a kubelet that ends between creating and starting a container leaves no second one behind', async (t) => {
   const node = new Node();
   const { startContainer } = node.runtime;
-  let reached = () => {};
-  const created = new Promise<void>((resolve) => {
-    reached = resolve;
-  });
+  const { promise: created, resolve: reached } = Promise.withResolvers<void>();
   // As if the process had been killed here: the call never returns.
   node.runtime.startContainer = () => {
     reached();

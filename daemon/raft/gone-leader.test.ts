@@ -147,14 +147,8 @@ async function peer(test: Test, id: number, handler: Partial<PeerHandler>): Prom
 }
 
 t.test('that the process of a peer has ended is seen without a word to it', async (t) => {
-  let heard!: (messages: readonly Message[]) => void;
-  const greeting = new Promise<readonly Message[]>((resolve) => {
-    heard = resolve;
-  });
-  let ended!: (id: number) => void;
-  const gone = new Promise<number>((resolve) => {
-    ended = resolve;
-  });
+  const { promise: greeting, resolve: heard } = Promise.withResolvers<readonly Message[]>();
+  const { promise: gone, resolve: ended } = Promise.withResolvers<number>();
   const here = await peer(t, 1, { receive: (messages) => heard(messages), gone: (id) => ended(id) });
   const there = await peer(t, 2, {});
   const urlOf = ({ address }: PeerServer) => [`http://${address.host}:${address.port}`];

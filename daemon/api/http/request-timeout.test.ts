@@ -15,10 +15,7 @@ t.test(
     const server = await startTestingServer({ store, logLevel: 'silent', settings: { requestTimeoutMs: 200 } });
     const http = new TestingHttp(server);
     const txn = store.txn.bind(store);
-    let release = (): void => {};
-    const released = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     store.txn = (request) => released.then(() => txn(request));
     // The default of a minute would run into the test's own timeout.
     t.setTimeout(55_000);

@@ -36,8 +36,7 @@ t.test('a shutdown stops ordinary pods, then critical ones, and admits none', as
   for (const name of Object.keys(specs)) await node.inPhase(name, 'Running');
 
   const graces = new Map<string, number>();
-  let letGo = () => {};
-  const held = new Promise<void>((resolve) => (letGo = resolve));
+  const { promise: held, resolve: letGo } = Promise.withResolvers<void>();
   runtime.stopContainer = async (id: string, seconds = 0) => {
     graces.set((await runtime.containerStatus(id)).metadata?.name ?? '', seconds);
     await held;

@@ -9,10 +9,7 @@ const ofDb = { annotations: { 'balsa.io/starts-after-pods-of': 'db' } };
 /** A node whose containers stop only after `release`. */
 async function setUp(t) {
   const node = await startHollowNode(t);
-  let release = () => {};
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   let signals = 0;
   node.runtime.stopContainer = async (id: string) => {
     signals++;

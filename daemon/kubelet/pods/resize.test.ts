@@ -12,10 +12,7 @@ const inProgress = ({ status }: Pod) => status?.conditions?.some(({ type }) => t
 t.test('a resize is in progress until the runtime has applied it', async (t) => {
   const node = await startHollowNode(t);
   const { pod } = await node.run('p', {}, { resources: { requests: { cpu: '10m' } } });
-  let apply = () => {};
-  const applied = new Promise<void>((resolve) => {
-    apply = resolve;
-  });
+  const { promise: applied, resolve: apply } = Promise.withResolvers<void>();
   node.runtime.updateContainerResources = () => applied;
   const containers = [{ ...pod.spec.containers[0], resources: { requests: { cpu: '20m' } } }];
   await node.client.patch(pods, { namespace: 'default', name: 'p' }, { spec: { containers } }, { type: 'merge' });

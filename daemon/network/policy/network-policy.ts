@@ -68,10 +68,7 @@ export async function startNetworkPolicy(options: NetworkPolicyOptions): Promise
   const lacksPods = (): boolean => peerPods?.informer.hasSynced() === false;
   let ready = false;
   let changedByOthers = false;
-  let markSynced: () => void = () => {};
-  const synced = new Promise<void>((resolve) => {
-    markSynced = resolve;
-  });
+  const { promise: synced, resolve: markSynced } = Promise.withResolvers<void>();
 
   const sync = async (): Promise<void> => {
     if (!ready) return;

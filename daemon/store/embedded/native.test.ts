@@ -268,10 +268,7 @@ t.test('a watcher gets shared events with what was before, and progress behind t
   apply(store, 'put', putRequest(bytes('k1'), bytes('old')));
   /** A watcher, and the revision at which it reports that it has seen everything. */
   const begin = (request: WatchRequest, events: WatchEvent[]) => {
-    let report: (revision: number) => void = () => {};
-    const caughtUp = new Promise<number>((resolve) => {
-      report = resolve;
-    });
+    const { promise: caughtUp, resolve: report } = Promise.withResolvers<number>();
     const watcher = hub.watch(request, {
       onEvents: (arrived) => events.push(...arrived),
       onProgress: report,

@@ -40,10 +40,7 @@ t.test('watches do not stay with a member that has lost its leader', async (t) =
   const writer = new ExternalStore({ endpoints: [healthy.endpoint], logger });
   const key = Buffer.from('key');
   const seen = stores.map(async (store) => {
-    let tell!: (value: string) => void;
-    const event = new Promise<string>((resolve) => {
-      tell = resolve;
-    });
+    const { promise: event, resolve: tell } = Promise.withResolvers<string>();
     await store.watch({ key }, { onEvents: ([first]) => tell(String(first!.kv.value)), onCancel: () => {} });
     await writer.put({ key, value: Buffer.from('news') });
     return event;

@@ -18,8 +18,7 @@ const contentOf = (name: string) => Buffer.from(name.repeat(400));
 
 async function filled(name: string, keys: number) {
   const dataDir = join(directory, name);
-  let onFatal!: (error: Error) => void;
-  const failure = new Promise<Error>((resolve) => (onFatal = resolve));
+  const { promise: failure, resolve: onFatal } = Promise.withResolvers<Error>();
   const running = await startEmbeddedStore({ dataDir, nodeName: 'one', autoCompaction: 0, logger, onFatal });
   const names = Array.from({ length: keys }, (_, index) => `key-${index}`);
   for (let at = 0; at < keys; at += 200) {

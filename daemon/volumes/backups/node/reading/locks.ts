@@ -5,10 +5,7 @@ const locks = new KeyedMutex();
 
 /** Takes the locks, which all callers must name in the same order. Returns their release. */
 export async function lock(keys: readonly string[], signal: AbortSignal): Promise<() => void> {
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   const take = (key: string): Promise<void> =>
     new Promise((resolve) => {
       void locks.run(key, () => {
