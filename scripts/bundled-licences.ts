@@ -37,7 +37,7 @@ export function writeBundledLicences(root: string, inputs: readonly string[]): v
   const packages = new Map<string, string[]>(unbundledPackages.map((name) => [`node_modules/${name}`, []]));
   for (const input of new Set(inputs)) {
     const directory = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input)?.[0];
-    if (directory !== undefined) packages.set(directory, [...(packages.get(directory) ?? []), resolve(root, input)]);
+    if (directory !== undefined) packages.getOrInsert(directory, []).push(resolve(root, input));
   }
   for (const [directory, files] of packages) copyLicence(resolve(root, directory), files, out);
 }

@@ -18,7 +18,7 @@ function fieldsCell({ fields }: Row): string {
       .split(/\s+/)
       .map((name) => code(type, name))
       .join(', ');
-    typesByNames.set(list, [...(typesByNames.get(list) ?? []), type]);
+    typesByNames.getOrInsert(list, []).push(type);
   }
   return [...typesByNames].map(([list, types]) => `${types.join(', ')}: ${list}`).join('<br>');
 }

@@ -166,16 +166,13 @@ const rows = new WeakMap<KubernetesObject, Row>();
 
 /** The row of an object by itself, without what other objects add. Computed once for each version. */
 export function rowOf(object: KubernetesObject): Row {
-  let row = rows.get(object);
-  if (row === undefined) {
+  return rows.getOrInsertComputed(object, () => {
     const { status, detail, ...facts } = factsOf(object);
-    row = {
+    return {
       id: idOfObject(object),
       ...facts,
       status: status.slice(0, maxTextLength),
       detail: detail.slice(0, maxTextLength),
     };
-    rows.set(object, row);
-  }
-  return row;
+  });
 }

@@ -17,9 +17,7 @@ class BackendIndex {
     const entry = { id, labels };
     for (const key of Object.keys(labels)) {
       const label = `${namespace} ${key}=${labels[key]}`;
-      const entries = this.#byLabel.get(label);
-      if (entries === undefined) this.#byLabel.set(label, [entry]);
-      else entries.push(entry);
+      this.#byLabel.getOrInsert(label, []).push(entry);
     }
   }
 

@@ -16,12 +16,13 @@ const seconds = [1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 0.1, 1, 10];
 const byName = new Map<string, QueueMetrics>();
 
 export function queueMetrics(name: string): QueueMetrics {
-  let found = byName.get(name);
-  if (found === undefined) {
-    found = { depth: 0, adds: 0, retries: 0, queueDuration: new Buckets(seconds), workDuration: new Buckets(seconds) };
-    byName.set(name, found);
-  }
-  return found;
+  return byName.getOrInsertComputed(name, () => ({
+    depth: 0,
+    adds: 0,
+    retries: 0,
+    queueDuration: new Buckets(seconds),
+    workDuration: new Buckets(seconds),
+  }));
 }
 
 for (const [Metric, field, name, help] of [

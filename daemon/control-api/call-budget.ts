@@ -26,8 +26,7 @@ export class CallBudget {
 
   /** `onEvicted` must free the call's memory. */
   open(name: string, onEvicted: () => void): CallShare {
-    const user = this.#users.get(name) ?? { bytes: 0, calls: new Map() };
-    this.#users.set(name, user);
+    const user = this.#users.getOrInsertComputed(name, () => ({ bytes: 0, calls: new Map() }));
     let held = 0;
 
     const count = (bytes: number): void => {

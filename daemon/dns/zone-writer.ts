@@ -171,7 +171,7 @@ export class ZoneWriter {
     const found = new Map<string, Set<EndpointSlice>>();
     await inTimeSlices(ips.size === 0 ? [] : this.#slices.lister.list(), (slice) => {
       for (const { addresses } of slice.endpoints ?? [])
-        for (const ip of addresses) if (ips.has(ip)) found.set(ip, (found.get(ip) ?? new Set()).add(slice));
+        for (const ip of addresses) if (ips.has(ip)) found.getOrInsertComputed(ip, () => new Set()).add(slice);
     });
     return found;
   }

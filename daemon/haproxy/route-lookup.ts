@@ -82,13 +82,11 @@ const namedAcls = new WeakMap<Condition, { name: string; line: string }>();
 function conditionAcls({ conditions }: Route, declarations: Set<string>): string[] {
   if (conditions.length <= 4) return conditions.map(conditionAcl);
   return conditions.map((condition) => {
-    let named = namedAcls.get(condition);
-    if (named === undefined) {
+    const named = namedAcls.getOrInsertComputed(condition, () => {
       const acl = conditionAcl(condition).slice(2, -2);
       const name = `c.${digest(acl)}`;
-      named = { name, line: `acl ${name} ${acl}` };
-      namedAcls.set(condition, named);
-    }
+      return { name, line: `acl ${name} ${acl}` };
+    });
     declarations.add(named.line);
     return named.name;
   });

@@ -176,8 +176,7 @@ export class HelmController {
     // Read after the chart: if the CRD's deletion has deleted the chart, this read shows it.
     const crd = await readCrd(client, helmcharts);
     if (whyLeftAlone(chart, crd) !== undefined) return dropClaim(client, chart);
-    const attempts = this.#attempts.get(key) ?? new Attempts(clock);
-    this.#attempts.set(key, attempts);
+    const attempts = this.#attempts.getOrInsertComputed(key, () => new Attempts(clock));
     const sync = new ChartSync(this.#context, chart);
     const isDeleted = Boolean(chart.metadata.deletionTimestamp);
     try {

@@ -60,8 +60,6 @@ export class VirtualHosts {
 
   of({ metadata }: Ingress, name: string): VirtualHost {
     const key = `${metadata.namespace} ${name}`;
-    const host = this.#hosts.get(key) ?? new VirtualHost(name);
-    this.#hosts.set(key, host);
-    return host;
+    return this.#hosts.getOrInsertComputed(key, () => new VirtualHost(name));
   }
 }

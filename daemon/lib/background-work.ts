@@ -44,8 +44,7 @@ export class BackgroundWork {
 
   /** Resolves when the caller may start. What it does until it next waits for I/O is charged to `lane`, one of a few names. */
   turn(name: string): Promise<void> {
-    const lane = this.#lanes.get(name) ?? { name, waiting: [], usedMs: 0, taskMs: 0 };
-    this.#lanes.set(name, lane);
+    const lane = this.#lanes.getOrInsertComputed(name, () => ({ name, waiting: [], usedMs: 0, taskMs: 0 }));
     if (lane.waiting.length === 0) lane.usedMs = Math.max(lane.usedMs, this.#floorMs);
     if (!this.#isRunning) this.#runInNextTurn();
     return new Promise((resolve) => lane.waiting.push(resolve));

@@ -10,8 +10,7 @@ export class KeyedSemaphore {
   /** Returns the task's result. If `signal` aborts before the task starts, it never does, and this rejects with the reason. */
   async run<T>(key: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> {
     signal?.throwIfAborted();
-    const state = this.#keys.get(key) ?? { running: 0, waiting: new Set() };
-    this.#keys.set(key, state);
+    const state = this.#keys.getOrInsertComputed(key, () => ({ running: 0, waiting: new Set() }));
     if (state.running < this.#limit) state.running++;
     else await turnIn(state.waiting, signal);
     try {

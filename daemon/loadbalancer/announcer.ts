@@ -206,8 +206,7 @@ class Announcer {
     const ip = node && internalIpsOf(node)[0];
     const verdict = this.#watch.unreachable().get(name);
     const now = performance.now();
-    const history = this.#histories.get(name) ?? new PeerHistory(now);
-    this.#histories.set(name, history);
+    const history = this.#histories.getOrInsertComputed(name, () => new PeerHistory(now));
 
     const findings = history.note(reachability.machineState(name), verdict, now);
     const isLost = history.isLongSilent(now) || !reachability.hasEverAnswered(name);

@@ -203,7 +203,7 @@ export function assignNodes(view: ClusterView): Map<Service, Assignment> {
         ? refused('Waiting', `no Ready node has the labels ${enableLabel}=true and ${poolLabel}=${pool}`)
         : onNodes(service, ofPool, view);
     for (const port of holdingReasons.includes(assignment.reason) ? portsOf(service) : [])
-      if (pool) takenInPools.set(port, [...(takenInPools.get(port) ?? []), service]);
+      if (pool) takenInPools.getOrInsert(port, []).push(service);
       else taken.set(port, service);
     return assignment;
   };

@@ -91,8 +91,8 @@ export class CheckpointWriter implements Recorder {
   }
 
   addInformer(key: string, informer: StartedInformer): () => void {
-    const informers = this.#informers.get(key) ?? new Set();
-    this.#informers.set(key, informers.add(informer));
+    const informers = this.#informers.getOrInsertComputed(key, () => new Set());
+    informers.add(informer);
     inBackground(
       this.#options.logger,
       informer.synced.then(() => this.#changed()),

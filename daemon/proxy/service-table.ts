@@ -63,11 +63,7 @@ export class ServiceTable {
     const service = serviceOf(slice);
     if (before !== undefined && before !== service) this.#removeSlice(before, slice);
     if (service === undefined) return;
-    let slices = this.#slices.get(service);
-    if (slices === undefined) {
-      slices = new Map();
-      this.#slices.set(service, slices);
-    }
+    const slices = this.#slices.getOrInsertComputed(service, () => new Map());
     slices.set(slice.metadata.name ?? '', slice);
     this.#changed.add(service);
   }

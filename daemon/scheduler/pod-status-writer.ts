@@ -33,8 +33,7 @@ export class PodStatusWriter {
   /** Writes in the order of the calls, and only while the pod has no node. */
   writePending(cached: Pod, change: PodStatusChange): Promise<void> {
     const { uid } = podInfoOf(cached);
-    const written = this.#written.get(uid) ?? { pod: cached };
-    this.#written.set(uid, written);
+    const written = this.#written.getOrInsertComputed(uid, () => ({ pod: cached }));
     return this.#writes.run(uid, async () => {
       for (let conflicts = 0; ; conflicts++) {
         const pod = written.pod ? newer(cached, written.pod) : await readPod(this.#client, cached);

@@ -225,12 +225,7 @@ export class SchedulerCache {
   }
 
   #infoOf(name: string): NodeInfo {
-    let info = this.#nodes.get(name);
-    if (info === undefined) {
-      info = new NodeInfo(name);
-      this.#nodes.set(name, info);
-    }
-    return info;
+    return this.#nodes.getOrInsertComputed(name, () => new NodeInfo(name));
   }
 
   #countImages(info: NodeInfo, by: 1 | -1): void {

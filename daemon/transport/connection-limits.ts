@@ -170,8 +170,8 @@ export class UnauthenticatedConnections {
   #regroup(connection: Connection): void {
     this.#leaveGroup(connection);
     connection.group = groupOf(connection);
-    const group = this.#groups.get(connection.group) ?? new Set();
-    this.#groups.set(connection.group, group.add(connection));
+    const group = this.#groups.getOrInsertComputed(connection.group, () => new Set());
+    group.add(connection);
   }
 
   #leaveGroup(connection: Connection): void {

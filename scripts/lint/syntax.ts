@@ -95,6 +95,5 @@ const usesByPath = new Map<string, Use[]>();
 
 export function usesIn(root: string, file: string): Use[] {
   const path = join(root, file);
-  if (!usesByPath.has(path)) usesByPath.set(path, nodesOf(readFileSync(path, 'utf8')).flatMap(usesOfNode));
-  return usesByPath.get(path)!;
+  return usesByPath.getOrInsertComputed(path, () => nodesOf(readFileSync(path, 'utf8')).flatMap(usesOfNode));
 }

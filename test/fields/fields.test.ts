@@ -61,7 +61,7 @@ const holders = new Map<string, string[]>();
 for (const { fields = {} } of Object.values(definitions))
   for (const [name, field] of Object.entries(fields)) {
     const below = typeBelow(field);
-    if (below !== undefined) holders.set(nameOf(below), [...(holders.get(nameOf(below)) ?? []), name]);
+    if (below !== undefined) holders.getOrInsert(nameOf(below), []).push(name);
   }
 
 /** Matches a name as a key, a property or a whole string, but not as a variable, a function or a word of a sentence. */

@@ -121,9 +121,7 @@ const users = new WeakMap<FoundKubeconfig, UserCredentials>();
 
 /** All connections of a command share the credentials, so its user logs in once. The first caller's `options` hold. */
 export function credentialsOf(kubeconfig: FoundKubeconfig, options: ExecOptions = {}): UserCredentials {
-  const user = users.get(kubeconfig) ?? new UserCredentials(kubeconfig, options);
-  users.set(kubeconfig, user);
-  return user;
+  return users.getOrInsertComputed(kubeconfig, () => new UserCredentials(kubeconfig, options));
 }
 
 /** Returns the tokens that a support bundle must hide. It starts no login. */

@@ -36,8 +36,7 @@ function replacedOf({ objects }: Fates): Report['replaced'] {
   for (const { object, fate } of objects) {
     if (fate.is !== 'replaced') continue;
     const { name, by } = fate.part;
-    if (!parts.has(name)) parts.set(name, { name, by, objects: [] });
-    parts.get(name)?.objects.push(describeObject(object));
+    parts.getOrInsertComputed(name, () => ({ name, by, objects: [] })).objects.push(describeObject(object));
   }
   return [...parts.values()].sort((a, b) => a.name.localeCompare(b.name));
 }

@@ -48,8 +48,7 @@ function collectedWith(
   for (const [uid, { metadata: { namespace = '', ownerReferences = [] } = {} }] of objects)
     for (const owner of ownerReferences.filter(({ kind }) => kind !== 'Pod')) {
       if (isDeleted(owner)) collected.add(uid);
-      if (!dependents.has(owner.uid)) dependents.set(owner.uid, []);
-      dependents.get(owner.uid)!.push(uid);
+      dependents.getOrInsert(owner.uid, []).push(uid);
       const row = objects.has(owner.uid) ? undefined : rows.get(`${groupOf(owner)}/${owner.kind}`);
       const key = row?.handle.namespaced ? `${namespace}/${owner.name}` : owner.name;
       const found = row && registry.hub.cacheOf(row).get(key)?.object;

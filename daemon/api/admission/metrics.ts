@@ -81,8 +81,7 @@ const timings = new Map<string, Timing>();
 /** `name`: of a plug-in; absent: the whole step. */
 export function timingOf(type: AdmissionStep, operation: string, name?: string): Timing {
   const key = `${type} ${operation} ${name}`;
-  if (!timings.has(key)) timings.set(key, new Timing({ type, operation, ...(name && { name }) }));
-  return timings.get(key)!;
+  return timings.getOrInsertComputed(key, () => new Timing({ type, operation, ...(name && { name }) }));
 }
 
 const samplesOf = (metric: string, ofPlugins: boolean) =>

@@ -35,8 +35,7 @@ export class RequestHeaderAuthenticator implements Authenticator {
   authenticate({ socket, header, headers, headerNames }: Credentials): Authenticated {
     const name = header('x-remote-user');
     if (name === undefined || name === '' || socket === undefined) return undefined;
-    if (!this.#trusted.has(socket)) this.#trusted.set(socket, this.#validityAsProxy(socket));
-    const validity = this.#trusted.get(socket);
+    const validity = this.#trusted.getOrInsertComputed(socket, () => this.#validityAsProxy(socket));
     if (validity === undefined || !isWithin(validity, Date.now())) return undefined;
     const extra: Record<string, string[]> = {};
     for (const headerName of headerNames()) {

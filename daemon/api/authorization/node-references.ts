@@ -128,11 +128,7 @@ export class NodeReferences {
 function count(counts: Counts, pod: Pod, by: 1 | -1): void {
   const node = pod.spec?.nodeName;
   if (!node) return;
-  let references = counts.get(node);
-  if (references === undefined) {
-    references = new Map();
-    counts.set(node, references);
-  }
+  const references = counts.getOrInsertComputed(node, () => new Map());
   // The node wrote its mirror pods, so they give it nothing but themselves.
   for (const reference of referencesOf(isMirrorPod(pod) ? ({ metadata: pod.metadata } as Pod) : pod)) {
     const holders = (references.get(reference) ?? 0) + by;

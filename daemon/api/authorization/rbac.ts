@@ -174,11 +174,7 @@ export class RbacAuthorizer implements Authorizer {
 
     for (const subject of object.subjects ?? []) {
       const key = `${stored.namespace}\n${subjectKey(subject, stored.namespace)}`;
-      let bindings = this.#index.get(key);
-      if (bindings === undefined) {
-        bindings = new Map();
-        this.#index.set(key, bindings);
-      }
+      const bindings = this.#index.getOrInsertComputed(key, () => new Map());
       bindings.set(stored.key, { roleRef: object.roleRef, namespace: stored.namespace, name: stored.name, subject });
     }
   }

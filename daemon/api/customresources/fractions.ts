@@ -44,8 +44,8 @@ export function fractionsIn(object: unknown): Fractions | undefined {
       .slice(0, -1)
       .reduce<unknown>((value, step) => (value as Record<string, unknown>)?.[step], object);
     if (typeof holder !== 'object' || holder === null) continue;
-    const keys = fractions.get(holder) ?? new Set();
-    fractions.set(holder, keys.add(key));
+    const keys = fractions.getOrInsertComputed(holder, () => new Set());
+    keys.add(key);
   }
   return fractions;
 }

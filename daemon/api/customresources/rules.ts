@@ -18,12 +18,7 @@ const compiledOf = new WeakMap<JsonSchema, readonly CompiledRule[]>();
 function rulesOf(schema: JsonSchema, isResource: boolean, isNew: boolean): readonly CompiledRule[] {
   if (schema['x-kubernetes-validations'] === undefined) return [];
   if (isNew) return compileRules(schema, isResource, false) ?? [];
-  let rules = compiledOf.get(schema);
-  if (rules === undefined) {
-    rules = compileRules(schema, isResource, true) ?? [];
-    compiledOf.set(schema, rules);
-  }
-  return rules;
+  return compiledOf.getOrInsertComputed(schema, () => compileRules(schema, isResource, true) ?? []);
 }
 
 const withRules = new WeakMap<JsonSchema, boolean>();

@@ -75,11 +75,7 @@ export class Discovery {
     const versions = new Map<string, GroupVersion>();
     const add = (group: string, version: string, priorities: Priorities, ...resources: ApiResource[]): void => {
       const key = `${group}/${version}`;
-      let found = versions.get(key);
-      if (found === undefined) {
-        found = { group, version, priorities, resources: [] };
-        versions.set(key, found);
-      }
+      const found = versions.getOrInsertComputed(key, () => ({ group, version, priorities, resources: [] }));
       found.resources.push(...resources);
     };
     for (const { group, version, priorities, resources } of this.#foreign)
@@ -118,9 +114,7 @@ export class Discovery {
     this.#versions = byPriority([...versions.values()]);
     const groups = new Map<string, GroupVersion[]>();
     for (const version of this.#versions) {
-      const list = groups.get(version.group);
-      if (list === undefined) groups.set(version.group, [version]);
-      else list.push(version);
+      groups.getOrInsert(version.group, []).push(version);
     }
     this.#groups = groups;
   }
@@ -185,13 +179,10 @@ export class Discovery {
   /** The aggregated document: of the core group for `/api`, of all others for `/apis`. */
   aggregated(core: boolean, version: 'v2' | 'v2beta1'): TaggedDocument {
     const key = `${core} ${version}`;
-    let document = this.#aggregated.get(key);
-    if (document === undefined) {
+    return this.#aggregated.getOrInsertComputed(key, () => {
       const text = `${JSON.stringify(this.#aggregate(core, version))}\n`;
-      document = { text, tag: `"${createHash('sha512').update(text).digest('hex').toUpperCase()}"` };
-      this.#aggregated.set(key, document);
-    }
-    return document;
+      return { text, tag: `"${createHash('sha512').update(text).digest('hex').toUpperCase()}"` };
+    });
   }
 
   #aggregate(core: boolean, version: 'v2' | 'v2beta1'): object {

@@ -114,11 +114,7 @@ export class PriorityAndFairness {
   #flowOf({ metadata, spec }: FlowSchema, level: PriorityLevel): Flow {
     const schemaName = metadata.name ?? '';
     const key = `${schemaName} ${level.name}`;
-    let counts = this.#counts.get(key);
-    if (counts === undefined) {
-      counts = newCounts(schemaName, level.name);
-      this.#counts.set(key, counts);
-    }
+    const counts = this.#counts.getOrInsertComputed(key, () => newCounts(schemaName, level.name));
     const distinguish = spec.distinguisherMethod?.type as Flow['distinguish'];
     return { schemaName, schemaUid: metadata.uid ?? '', distinguish, level, counts };
   }

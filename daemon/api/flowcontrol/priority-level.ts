@@ -177,12 +177,13 @@ export class PriorityLevel {
   }
 
   #queue(index: number): Queue {
-    let queue = this.queues.get(index);
-    if (queue === undefined) {
-      queue = { index, waiting: [], waitingSeats: 0, executing: 0, nextStart: 0 };
-      this.queues.set(index, queue);
-    }
-    return queue;
+    return this.queues.getOrInsertComputed(index, () => ({
+      index,
+      waiting: [],
+      waitingSeats: 0,
+      executing: 0,
+      nextStart: 0,
+    }));
   }
 
   /** The queue with least to do among those that the flow's hash deals it. */

@@ -50,8 +50,7 @@ export class BodyBudget {
 
   /** `bytes`: at most half of the budget. `onStalled`: the claim has been taken away, and its memory must be let go. */
   claim(name: string, bytes: number, onStalled: () => void): BodyClaim {
-    const user = this.#users.get(name) ?? { name, heldBytes: 0, queue: new Set() };
-    this.#users.set(name, user);
+    const user = this.#users.getOrInsertComputed(name, () => ({ name, heldBytes: 0, queue: new Set() }));
     let entry: Entry;
     const granted = new Promise<boolean>((resolve) => {
       entry = { user, bytes, state: 'queued', seconds: 0, resolve, onStalled };

@@ -37,12 +37,10 @@ publishHistogram(name, 'Bytes that events of watches have.', () =>
 /** Returns what counts the events sent to one watcher of a resource, by their sizes in bytes. */
 export function watchEvents({ group, version, resource }: Resource): (sizes: readonly number[]) => void {
   const key = `${group}/${version}/${resource}`;
-  let found = series.get(key);
-  if (found === undefined) {
+  const found = series.getOrInsertComputed(key, () => {
     const labels = { group, version, resource };
-    found = { labels, buckets: new Buckets(bounds), uncollected: 0 };
-    series.set(key, found);
-  }
+    return { labels, buckets: new Buckets(bounds), uncollected: 0 };
+  });
   return (sizes) => {
     found.uncollected += sizes.length;
     for (const size of sizes) found.buckets.observe(size);

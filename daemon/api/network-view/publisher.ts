@@ -34,8 +34,8 @@ export class Publisher {
 
   /** Calls `send` in each broadcast. Returns the function that ends the calls. */
   subscribe(connection: object, send: () => void): () => void {
-    const senders = this.#byConnection.get(connection) ?? new Set();
-    this.#byConnection.set(connection, senders.add(send));
+    const senders = this.#byConnection.getOrInsertComputed(connection, () => new Set());
+    senders.add(send);
     return () => {
       if (senders.delete(send) && senders.size === 0) this.#byConnection.delete(connection);
     };

@@ -48,7 +48,7 @@ function operationJson(operation: Operation, parameters: readonly Parameter[], s
 /** The `paths` of a document, sorted. What all operations of a path take is said once, of the path. */
 export function pathItems(operations: readonly Operation[], set: SchemaSet): Json {
   const byPath = new Map<string, Operation[]>();
-  for (const operation of operations) byPath.set(operation.path, [...(byPath.get(operation.path) ?? []), operation]);
+  for (const operation of operations) byPath.getOrInsert(operation.path, []).push(operation);
   const items: Json = {};
   for (const path of [...byPath.keys()].sort()) {
     const own = byPath.get(path)!;

@@ -15,12 +15,7 @@ export function resetFieldsOf(
 ): ResetFields {
   const named = row.resetFields?.[subresource];
   if (named !== undefined) {
-    if (!parsed.has(named))
-      parsed.set(
-        named,
-        named.map((path) => path.split('.').map((name) => `f:${name}`)),
-      );
-    return parsed.get(named)!;
+    return parsed.getOrInsertComputed(named, () => named.map((path) => path.split('.').map((name) => `f:${name}`)));
   }
   if (subresource === 'status') return spec;
   return row.handle.subresources.includes('status') ? status : [];

@@ -156,6 +156,6 @@ export class Registry {
 
 function byResource(rows: readonly ResourceDescriptor[]): Map<string, ResourceDescriptor[]> {
   const index = new Map<string, ResourceDescriptor[]>();
-  for (const row of rows) index.set(row.handle.resource, [...(index.get(row.handle.resource) ?? []), row]);
+  for (const row of rows) index.getOrInsert(row.handle.resource, []).push(row);
   return index;
 }

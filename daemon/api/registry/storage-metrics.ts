@@ -137,16 +137,14 @@ function operationOf({ success, compare: [condition] }: TxnRequest): { operation
 export function measuredStore(store: Store, rows: readonly ResourceDescriptor[]): Store {
   const durationsOf = (operation: string, storage: string): Buckets => {
     const name = `${operation} ${storage}`;
-    let found = series.get(name);
-    if (found === undefined) {
+    const found = series.getOrInsertComputed(name, () => {
       const [resource = '', group = ''] = storage.split('/').reverse();
       const about = rows.find((row) => row.storage === storage && row.stored === undefined)?.handle ?? {
         group,
         resource,
       };
-      found = { labels: { operation, group: about.group, resource: about.resource }, buckets: new Buckets(bounds) };
-      series.set(name, found);
-    }
+      return { labels: { operation, group: about.group, resource: about.resource }, buckets: new Buckets(bounds) };
+    });
     return found.buckets;
   };
   const timed = async <T>(operation: string, key: Buffer | undefined, answer: Promise<T>): Promise<T> => {

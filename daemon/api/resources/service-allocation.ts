@@ -222,7 +222,7 @@ export class ServiceAllocator {
         }
         if (sibling === undefined) this.#takePort(chosen, undo);
         port.nodePort = chosen;
-        taken.set(chosen, (taken.get(chosen) ?? new Set()).add(port.protocol ?? 'TCP'));
+        taken.getOrInsertComputed(chosen, () => new Set()).add(port.protocol ?? 'TCP');
       }
     }
     if (wantsHealthCheckPort(service)) this.#allocateHealthCheck(service, own, errors, undo);

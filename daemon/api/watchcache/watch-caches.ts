@@ -277,11 +277,7 @@ export class WatchCaches {
       if (this.#joining.size > 0) this.#noteJoining(event);
       const place = this.#place(event.kv.key);
       if (place === undefined) continue;
-      let list = changes.get(place.cache);
-      if (list === undefined) {
-        list = [];
-        changes.set(place.cache, list);
-      }
+      const list = changes.getOrInsert(place.cache, []);
       const revision = event.kv.modRevision;
       const gone = event.type === 'delete';
       const { row } = place.cache;

@@ -68,7 +68,7 @@ class CacheGroups {
     const group = { selection, members: new Set<WatchMember>() };
     const key = indexKeyOf(selection);
     this.byId.set(id, group);
-    this.#index.set(key, (this.#index.get(key) ?? new Set<Group>()).add(group));
+    this.#index.getOrInsertComputed(key, () => new Set<Group>()).add(group);
     if (key.startsWith('node ')) this.#byNodeCount++;
     return group;
   }
@@ -88,8 +88,7 @@ class CacheGroups {
     for (const event of general.length < this.byId.size ? events : []) {
       for (const key of this.#keysOf(event)) {
         for (const group of this.#index.get(key) ?? []) {
-          if (!concerned.has(group)) concerned.set(group, []);
-          concerned.get(group)!.push(event);
+          concerned.getOrInsert(group, []).push(event);
         }
       }
     }
@@ -133,8 +132,7 @@ export class WatchGroups {
 
   /** Returns the function that ends the membership. */
   join(cache: ResourceCache, selection: Selection, member: WatchMember): () => void {
-    const groups = this.#caches.get(cache) ?? new CacheGroups(cache);
-    this.#caches.set(cache, groups);
+    const groups = this.#caches.getOrInsertComputed(cache, () => new CacheGroups(cache));
     const id = `${selection.row.handle.group}/${selection.row.handle.version}\n${selection.id}`;
     const group = groups.byId.get(id) ?? groups.add(id, selection);
     group.members.add(member);

@@ -14,12 +14,9 @@ const simple = new Map<string, CelType>();
 
 export function typeNamed(name: string, ...of: CelType[]): CelType {
   if (of.length > 0) return { name, of };
-  let type = simple.get(name);
-  if (type === undefined) {
-    type = /^[A-Z]$/.test(name) ? { name, of, isParameter: true } : { name, of };
-    simple.set(name, type);
-  }
-  return type;
+  return simple.getOrInsertComputed(name, () =>
+    /^[A-Z]$/.test(name) ? { name, of, isParameter: true } : { name, of },
+  );
 }
 
 export const dyn = typeNamed('dyn');

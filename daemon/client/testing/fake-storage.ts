@@ -99,12 +99,7 @@ export class FakeStorage {
 
   collection(resource: Resource): Map<string, KubernetesObject> {
     const name = collectionName(resource);
-    let collection = this.#collections.get(name);
-    if (collection === undefined) {
-      collection = new Map();
-      this.#collections.set(name, collection);
-    }
-    return collection;
+    return this.#collections.getOrInsertComputed(name, () => new Map());
   }
 
   find<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey): T {

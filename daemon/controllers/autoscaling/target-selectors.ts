@@ -8,7 +8,7 @@ export class TargetSelectors {
 
   set(key: string, selector: LabelMatcher): void {
     const { namespace } = splitKey(key);
-    this.#byNamespace.set(namespace, (this.#byNamespace.get(namespace) ?? new Map()).set(key, selector));
+    this.#byNamespace.getOrInsertComputed(namespace, () => new Map()).set(key, selector);
   }
 
   delete(key: string): void {

@@ -270,7 +270,7 @@ function byNode(members: readonly Pod[]): Map<string, Pod[]> {
     const node = targetNode(pod);
     // A finished pod that waits only for a finalizer does not hold its node.
     if (node === undefined || (isTerminating(pod) && isPodTerminal(pod))) continue;
-    podsByNode.set(node, [...(podsByNode.get(node) ?? []), pod]);
+    podsByNode.getOrInsert(node, []).push(pod);
   }
   return podsByNode;
 }

@@ -28,8 +28,7 @@ type MembersByPort = Map<string, { port: EndpointPort | undefined; members: Map<
 /** An address that is given both as ready and as not ready is not ready. */
 function addMember(byPort: MembersByPort, port: EndpointPort | undefined, member: Member): void {
   const key = `${port?.name} ${port?.port} ${port?.protocol} ${port?.appProtocol}`;
-  const entry = byPort.get(key) ?? { port, members: new Map<string, Member>() };
-  byPort.set(key, entry);
+  const entry = byPort.getOrInsertComputed(key, () => ({ port, members: new Map<string, Member>() }));
   const id = `${member.address.ip} ${member.address.targetRef?.uid}`;
   if (entry.members.get(id)?.ready !== false) entry.members.set(id, member);
 }
@@ -112,8 +111,7 @@ function groupPorts(
       .map(([name, { ready }]) => `${name} ${ready}`)
       .sort()
       .join();
-    const group = groups.get(key) ?? { ports: [], members: [...members.values()] };
-    groups.set(key, group);
+    const group = groups.getOrInsertComputed(key, () => ({ ports: [], members: [...members.values()] }));
     if (port !== undefined) group.ports.push(port);
   }
   return [...groups.values()].map(({ ports, members }) => {

@@ -70,7 +70,7 @@ export function planSlices(
   const byPorts = new Map<string, EndpointSlice[]>();
   for (const slice of existing) {
     const key = portsKey(slice.ports);
-    byPorts.set(key, [...(byPorts.get(key) ?? []), slice]);
+    byPorts.getOrInsert(key, []).push(slice);
   }
 
   for (const group of groups) {

@@ -25,8 +25,7 @@ export class WrittenSlices {
 
   wrote(serviceKey: string, slice: EndpointSlice, deleted = false): void {
     const { uid = '', name = '', namespace, resourceVersion } = slice.metadata;
-    const writes = this.#writes.get(serviceKey) ?? new Map<string, Write>();
-    this.#writes.set(serviceKey, writes);
+    const writes = this.#writes.getOrInsertComputed(serviceKey, () => new Map<string, Write>());
     writes.set(uid, {
       name,
       namespace,

@@ -110,8 +110,7 @@ export class OwnerGraph {
     }
     node.owners = owners;
     node.deletedOwners &&= node.deletedOwners.filter((uid) => owners.some((reference) => reference.uid === uid));
-    for (const { uid } of owners)
-      this.#dependents.set(uid, (this.#dependents.get(uid) ?? new Set<GraphNode>()).add(node));
+    for (const { uid } of owners) this.#dependents.getOrInsertComputed(uid, () => new Set<GraphNode>()).add(node);
   }
 }
 

@@ -89,9 +89,7 @@ class JobController {
   /** A Job inherits nothing from an earlier one of the same name. */
   #recordOf(key: string, { metadata: { uid } }: Job): JobRecord {
     if (this.#records.get(key)?.uid !== uid) this.#forget(key);
-    const record = this.#records.get(key) ?? { uid, released: new Set<string>(), writtenVersion: 0 };
-    this.#records.set(key, record);
-    return record;
+    return this.#records.getOrInsertComputed(key, () => ({ uid, released: new Set<string>(), writtenVersion: 0 }));
   }
 
   async #reconcile(key: string): Promise<void> {

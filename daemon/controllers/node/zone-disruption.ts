@@ -64,8 +64,7 @@ export function evictionRates(
   for (const node of all) {
     if (node.metadata.labels?.[excludeDisruptionLabel] !== undefined) continue;
     const zone = zoneOf(node);
-    if (!zones.has(zone)) zones.set(zone, []);
-    zones.get(zone)!.push(readinessOf(node) ?? 'Unknown');
+    zones.getOrInsert(zone, []).push(readinessOf(node) ?? 'Unknown');
   }
   const states = new Map([...zones].map(([zone, members]) => [zone, zoneState(members, limits)]));
   const allDown = states.size > 0 && [...states.values()].every((state) => state === 'FullDisruption');

@@ -122,8 +122,7 @@ export class PluginRegistry {
       this.#failures.forget(path);
     }
     for (const [path, identity] of present) {
-      const socket = this.#sockets.get(path) ?? { identity, registered: undefined };
-      this.#sockets.set(path, socket);
+      const socket = this.#sockets.getOrInsertComputed(path, () => ({ identity, registered: undefined }));
       if (socket.registered !== undefined || this.#failures.remainingSinceFailure(path) > 0) continue;
       try {
         socket.registered = await this.#register(path);

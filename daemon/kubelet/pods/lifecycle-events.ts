@@ -25,12 +25,10 @@ function group(sandboxes: readonly PodSandbox[], containers: readonly Container[
   for (const item of [...sandboxes, ...containers]) {
     const uid = item.labels[labels.podUid];
     if (uid === undefined) continue;
-    let pod = pods.get(uid);
-    if (pod === undefined) {
+    const pod = pods.getOrInsertComputed(uid, () => {
       const name = item.labels[labels.podName] ?? '';
-      pod = { uid, name, namespace: item.labels[labels.podNamespace] ?? '', states: new Map() };
-      pods.set(uid, pod);
-    }
+      return { uid, name, namespace: item.labels[labels.podNamespace] ?? '', states: new Map() };
+    });
     pod.states.set(item.id, item.state);
   }
   return pods;

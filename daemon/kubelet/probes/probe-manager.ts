@@ -76,8 +76,7 @@ export class ProbeManager implements ProbeResults {
   /** Starts probes of containers that run, and ends those of containers that no longer do. */
   update(pod: Pod, runtime: PodRuntime): void {
     const uid = uidOf(pod);
-    const workers = this.#workers.get(uid) ?? new Map<string, ProbeWorker>();
-    this.#workers.set(uid, workers);
+    const workers = this.#workers.getOrInsertComputed(uid, () => new Map<string, ProbeWorker>());
     const wanted = new Set<string>();
     const [podIp = ''] = pod.spec?.hostNetwork === true ? this.#hostIps : sandboxIps(runtime);
     const candidates = [...(pod.spec?.containers ?? []), ...(pod.spec?.initContainers ?? []).filter(isSidecar)];

@@ -80,8 +80,7 @@ export class RecurringCrashes {
     const lasting = [...pod.spec.containers, ...(pod.spec.initContainers ?? []).filter(isSidecar)];
     return statusesOf(pod).flatMap((status) => {
       if (!lasting.some(({ name }) => name === status.name)) return [];
-      const history = this.#histories.get(status.name) ?? { crashes: [] };
-      this.#histories.set(status.name, history);
+      const history = this.#histories.getOrInsertComputed(status.name, () => ({ crashes: [] }));
       countCrash(history, pod, status, sandbox);
       if (status.ready) history.readyRun = status.containerID;
 

@@ -177,7 +177,7 @@ export function createVolumeManager(
       const read = await claimedVolume(pod, volume, sources, known !== undefined);
       if (known !== undefined && known.persistent.metadata.name !== read?.persistent.metadata.name)
         throw new Error('its claim is now bound to another volume; recreate the pod to use that');
-      if (read !== undefined) claims.set(uidOf(pod), (claims.get(uidOf(pod)) ?? new Map()).set(volume.name, read));
+      if (read !== undefined) claims.getOrInsertComputed(uidOf(pod), () => new Map()).set(volume.name, read);
       return read;
     } catch (error) {
       if (known === undefined) throw error;
@@ -216,8 +216,8 @@ export function createVolumeManager(
       await checkResponding(request, mounted);
       if (mounted.measure !== undefined) {
         const reference = claim && { name: claim.metadata.name ?? '', namespace: claim.metadata.namespace ?? '' };
-        const own = measurable.get(uidOf(pod)) ?? new Map();
-        measurable.set(uidOf(pod), own.set(volume.name, { claim: reference, mounted }));
+        const own = measurable.getOrInsertComputed(uidOf(pod), () => new Map());
+        own.set(volume.name, { claim: reference, mounted });
       }
       const mountOptions = mountOptionsOf(persistent);
       const group = groupOf(persistent);

@@ -221,7 +221,7 @@ export class PolicyTable {
     const podsOf = new Map<string, Buffer[]>();
     for (const [ip, group] of pods) {
       if (!this.#isOurs(ip)) continue;
-      podsOf.set(group, [...(podsOf.get(group) ?? []), addressBytes(ip)]);
+      podsOf.getOrInsert(group, []).push(addressBytes(ip));
     }
     const fill: NftablesOperation[] = [];
     for (const [group, ips] of podsOf) {

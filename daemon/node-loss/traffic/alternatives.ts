@@ -49,7 +49,7 @@ export class Alternatives {
     for (const endpoint of slice.endpoints ?? []) {
       if (this.#isReachable(endpoint, slice)) continue;
       const address = canonical(endpoint.addresses[0]);
-      this.#listedIn.set(address, (this.#listedIn.get(address) ?? new Set()).add(serviceOf(slice)));
+      this.#listedIn.getOrInsertComputed(address, () => new Set()).add(serviceOf(slice));
       this.#affected.add(serviceOf(slice));
     }
     return this.#affected.has(serviceOf(slice));
@@ -67,8 +67,7 @@ export class Alternatives {
     const answers = new Map<string, boolean>();
     const hasAlternative = (service: string, address: string, isDirect: boolean): boolean => {
       const key = `${service} ${address} ${isDirect}`;
-      if (!answers.has(key)) answers.set(key, this.#hasAlternative(service, address, isDirect));
-      return answers.get(key) === true;
+      return answers.getOrInsertComputed(key, () => this.#hasAlternative(service, address, isDirect));
     };
 
     return (connection) => {

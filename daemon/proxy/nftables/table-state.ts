@@ -88,8 +88,7 @@ export class TableState {
         }
         if (after !== undefined) {
           const verdict = this.#layout.sets.get(set)!.holds === 'verdict' ? after : '';
-          const groups = added.get(set) ?? new Map<string, string[]>();
-          added.set(set, groups);
+          const groups = added.getOrInsertComputed(set, () => new Map<string, string[]>());
           append(groups, verdict, key);
           addedCount++;
           if (this.#leadsToChain(set, after)) this.#use(after);
@@ -128,9 +127,7 @@ export class TableState {
   /** `before` is what the kernel has, unless the element was touched already. */
   #touch({ set, key }: Element, before: string | undefined): Touched {
     const elements = this.#touched.get(set)!;
-    const touched = elements.get(key) ?? { before, after: before };
-    elements.set(key, touched);
-    return touched;
+    return elements.getOrInsertComputed(key, () => ({ before, after: before }));
   }
 
   /** `reject` is part of the layout; `drop` is no chain. */

@@ -10,7 +10,7 @@ const noDriver = rejection("node(s) didn't have the CSI driver of a volume", tru
 function volumesOf({ listers }: Cycle, { claims, namespace }: PodInfo): Map<string, Set<string>> {
   const volumes = new Map<string, Set<string>>();
   const add = (driver: string, name: string): void => {
-    volumes.set(driver, (volumes.get(driver) ?? new Set()).add(name));
+    volumes.getOrInsertComputed(driver, () => new Set()).add(name);
   };
   for (const name of claims) {
     const key = `${namespace}/${name}`;

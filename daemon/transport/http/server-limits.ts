@@ -13,8 +13,7 @@ export function countRequest({ socket, url = '', rawHeaders }: IncomingMessage, 
   if (!unauthenticatedConnections.has(socket)) return;
 
   const bytes = requestBytes([url, ...rawHeaders]);
-  const held = unanswered.get(socket) ?? { bytes: 0 };
-  unanswered.set(socket, held);
+  const held = unanswered.getOrInsertComputed(socket, () => ({ bytes: 0 }));
   held.bytes += bytes;
   response?.once('close', () => {
     held.bytes -= bytes;

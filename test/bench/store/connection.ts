@@ -108,11 +108,7 @@ export class GrpcConnection {
     const stream = this.#nextStream;
     this.#nextStream += 2;
     this.#streams.set(stream, { handler, parts: [], bytes: 0, answered: false });
-    let headers = this.#headers.get(path);
-    if (headers === undefined) {
-      headers = requestHeaders(this.#authority, path);
-      this.#headers.set(path, headers);
-    }
+    const headers = this.#headers.getOrInsertComputed(path, () => requestHeaders(this.#authority, path));
     const bytes = Buffer.allocUnsafe(frameHeader * 2 + headers.length + 5 + message.length);
     writeFrameHeader(bytes, 0, headers.length, frameType.headers, flag.endHeaders, stream);
     bytes.set(headers, frameHeader);

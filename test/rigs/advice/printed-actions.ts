@@ -70,6 +70,6 @@ export function printedActions(): Map<string, string[]> {
   const places = new Map<string, string[]>();
   for (const file of files)
     for (const [index, line] of readFileSync(join(root, file), 'utf8').split('\n').entries())
-      for (const action of actionsIn(line)) places.set(action, [...(places.get(action) ?? []), `${file}:${index + 1}`]);
+      for (const action of actionsIn(line)) places.getOrInsert(action, []).push(`${file}:${index + 1}`);
   return new Map([...places].sort(([a], [b]) => a.localeCompare(b)));
 }

@@ -53,8 +53,13 @@ export class Findings {
     const isFull = this.all().filter((finding) => finding.kind === kind).length >= maxFindingsOfKind;
     const title = isFull && !this.#findings.has(`${kind}: ${summary}`) ? 'others' : summary;
     const key = `${kind}: ${title}`;
-    const finding = this.#findings.get(key) ?? { kind, summary: title, ...this.step, evidence, count: 0 };
-    this.#findings.set(key, finding);
+    const finding = this.#findings.getOrInsertComputed(key, () => ({
+      kind,
+      summary: title,
+      ...this.step,
+      evidence,
+      count: 0,
+    }));
     if (++finding.count === 1) this.#onNew(finding);
   }
 

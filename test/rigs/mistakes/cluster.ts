@@ -121,8 +121,7 @@ export async function startUsersCluster(t: Teardown, dist: string, balsactl: str
     ...{ client: client(), directory, environment, nodeProgram, certificate: pair, records, nodes },
     nodeFor(runtime, component) {
       const role = component ?? runtime;
-      if (!started.has(role)) started.set(role, start(nodes[roles.indexOf(role)], runtime));
-      return started.get(role)!;
+      return started.getOrInsertComputed(role, () => start(nodes[roles.indexOf(role)], runtime));
     },
     list: (resource, namespace) => listers[resource].list(namespace),
     // A session of its own gets a share of the CPU of its own.

@@ -61,9 +61,7 @@ function registerIsLinearizable(history: readonly Operation[]): boolean {
 export function findNonLinearizable(history: readonly Operation[]): string | undefined {
   const byKey = new Map<string, Operation[]>();
   for (const operation of history) {
-    const operations = byKey.get(operation.key);
-    if (operations === undefined) byKey.set(operation.key, [operation]);
-    else operations.push(operation);
+    byKey.getOrInsert(operation.key, []).push(operation);
   }
   for (const [key, operations] of byKey) if (!registerIsLinearizable(operations)) return key;
   return undefined;

@@ -180,7 +180,7 @@ function warningsAboutPods(
     const found = violations(level, pod.metadata, pod.spec);
     if (found.length === 0) continue;
     const rules = found.map(({ reason }) => reason).join(', ');
-    byRules.set(rules, [...(byRules.get(rules) ?? []), pod.metadata.name ?? '']);
+    byRules.getOrInsert(rules, []).push(pod.metadata.name ?? '');
   }
   if (byRules.size === 0) return [];
   const lines = [...byRules].map(([rules, [first, ...others]]) => {

@@ -155,7 +155,7 @@ export function typeWarnings(
         const problem = text ? tryCompile(text, environment) : undefined;
         if (!(problem instanceof CelCompileError)) continue;
         const fieldRef = `spec.validations[${index}].${name}`;
-        warnings.set(fieldRef, [...(warnings.get(fieldRef) ?? []), `${about}: ${problem.message}`]);
+        warnings.getOrInsert(fieldRef, []).push(`${about}: ${problem.message}`);
       }
     }
   }

@@ -51,12 +51,7 @@ const exempt: ReadonlySet<string> = new Set([
 const matchers = new WeakMap<LabelSelector, LabelMatcher>();
 
 function matcherOf(selector: LabelSelector): LabelMatcher {
-  let matcher = matchers.get(selector);
-  if (matcher === undefined) {
-    matcher = labelSelectorMatcher(selector);
-    matchers.set(selector, matcher);
-  }
-  return matcher;
+  return matchers.getOrInsertComputed(selector, () => labelSelectorMatcher(selector));
 }
 
 const isEmpty = (selector: LabelSelector | undefined) =>

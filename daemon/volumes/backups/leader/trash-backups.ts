@@ -115,8 +115,7 @@ export function backUpTrash(options: TrashBackupOptions): { stop(): Promise<void
       failures.delete(name);
     } catch (error) {
       if (signal.aborted) return;
-      const failure = failures.get(name) ?? new LastingFailure(logger, failureMs);
-      failures.set(name, failure);
+      const failure = failures.getOrInsertComputed(name, () => new LastingFailure(logger, failureMs));
       failure.failed(failureOf(`the files of a deleted claim in the trash of node ${name} cannot be backed up`, error));
       throw error;
     }

@@ -83,8 +83,7 @@ export class LocalPathUsage {
     const files = isolatedFiles(path, { timeoutMs: statsTimeoutMs });
     const [own, { dev }] = await Promise.all([fileSystemUsage(path, files), files.stat(path)]);
     if ((await backingOf(path)) !== 'Directory') return { ...own, time: formatTime() };
-    const walks = this.#walks.get(path) ?? { dueAt: 0 };
-    this.#walks.set(path, walks);
+    const walks = this.#walks.getOrInsertComputed(path, () => ({ dueAt: 0 }));
     if (walks.waiting === undefined && this.#options.now() >= walks.dueAt) {
       const walk = this.#disks.run(String(dev), undefined, () => this.#walk(path, walks, volumeCount));
       walks.waiting = within(walkWaitMs, walk, { ref: false });

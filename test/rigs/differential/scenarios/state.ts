@@ -76,7 +76,7 @@ export function stateOf(
   for (const object of objects) {
     const [title, view] = names.normalize([titleOf(object.kind, object.metadata!), viewOf(object, scenario)] as const);
     const values = Object.fromEntries(flatten(sorted(view)).filter(([path]) => isCompared(title, path)));
-    if (isCompared(title, '')) alike.set(title, [...(alike.get(title) ?? []), values]);
+    if (isCompared(title, '')) alike.getOrInsert(title, []).push(values);
   }
   const state: State = {};
   for (const [title, views] of alike)
