@@ -1,6 +1,6 @@
 // The types of `balsa/sdk` and `balsa/testing`, in dist/types. It imports only Node's modules: build.mjs compiles this one file, without tsx.
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -40,17 +40,14 @@ function emit(root: string, directory: string): void {
 
 /** Keeps only the declarations that the public types refer to. */
 export function buildDeclarations(root: string): void {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-types-'));
-  try {
-    emit(root, directory);
-    rmSync(join(root, 'dist/types'), { recursive: true, force: true });
-    const reachable = new Set(entryPoints.map(declarationOf));
-    for (const file of reachable) {
-      for (const [, path = ''] of readFileSync(join(directory, file), 'utf8').matchAll(/['"](\.[^'"\n]*\.ts)['"]/g))
-        reachable.add(declarationOf(join(dirname(file), path)));
-      cpSync(join(directory, file), join(root, 'dist/types', file));
-    }
-  } finally {
-    rmSync(directory, { recursive: true });
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'balsa-types-'));
+  const directory = temporary.path;
+  emit(root, directory);
+  rmSync(join(root, 'dist/types'), { recursive: true, force: true });
+  const reachable = new Set(entryPoints.map(declarationOf));
+  for (const file of reachable) {
+    for (const [, path = ''] of readFileSync(join(directory, file), 'utf8').matchAll(/['"](\.[^'"\n]*\.ts)['"]/g))
+      reachable.add(declarationOf(join(dirname(file), path)));
+    cpSync(join(directory, file), join(root, 'dist/types', file));
   }
 }

@@ -64,7 +64,7 @@ async function examineDocker(socket: string): Promise<Finding[]> {
 async function examineEndpoint(options: RuntimeOptions, cniConfDir: string): Promise<Finding[]> {
   const check = 'container runtime';
   const socket = socketOf(options.containerRuntimeEndpoint);
-  const runtime = connectRuntime(options.containerRuntimeEndpoint);
+  using runtime = connectRuntime(options.containerRuntimeEndpoint);
   try {
     await checkRuntime(runtime);
     const { runtimeName, runtimeVersion } = await runtime.version();
@@ -85,8 +85,6 @@ async function examineEndpoint(options: RuntimeOptions, cniConfDir: string): Pro
   } catch (error) {
     const { found, advice } = runtimeProblem(socket, error);
     return [finding(check, 'failure', found, process.getuid?.() === 0 ? advice : 'run this as root to check it')];
-  } finally {
-    runtime.close();
   }
 }
 

@@ -66,15 +66,11 @@ async function readMarker(file: string): Promise<{ isCopy: boolean; owner: numbe
 
 /** A copy's marker keeps the `recordedOwner`, so that lost owners are reported after a restart too. */
 async function writeMarker(file: string, recordedOwner: number | undefined, logger: Logger): Promise<void> {
-  const marker = await open(file, 'w', 0o600);
-  try {
-    if (recordedOwner === undefined)
-      await marker.chown(nobody, nobody).catch((err: unknown) => logger.debug({ err }, `${file} keeps its owner`));
-    const { ino, birthtimeMs, uid } = await marker.stat();
-    await marker.writeFile(`${ino}/${birthtimeMs} ${recordedOwner ?? uid}\n`);
-  } finally {
-    await marker.close();
-  }
+  await using marker = await open(file, 'w', 0o600);
+  if (recordedOwner === undefined)
+    await marker.chown(nobody, nobody).catch((err: unknown) => logger.debug({ err }, `${file} keeps its owner`));
+  const { ino, birthtimeMs, uid } = await marker.stat();
+  await marker.writeFile(`${ino}/${birthtimeMs} ${recordedOwner ?? uid}\n`);
 }
 
 /** Returns whether the files have lost their owners. */

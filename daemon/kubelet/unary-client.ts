@@ -13,7 +13,7 @@ export interface Method<Request, Response> {
 }
 
 /** Calls of a service beside the kubelet: its runtime, or a plug-in. */
-export interface UnaryClient {
+export interface UnaryClient extends Disposable {
   /** Rejects with a RuntimeError. `timeoutMs` 0: waits for as long as it takes. `signal` cancels the call. */
   call<Request, Response>(
     method: Method<Request, Response>,
@@ -62,6 +62,10 @@ export function connectUnary(endpoint: string, headers: Readonly<Record<string, 
       if (--inFlight === 0 && isClosed) session.close();
     }
   }
+  function close(): void {
+    isClosed = true;
+    if (inFlight === 0) session.close();
+  }
   return {
     call: (method, request, timeoutMs, signal) =>
       run(async () =>
@@ -76,9 +80,7 @@ export function connectUnary(endpoint: string, headers: Readonly<Record<string, 
       }),
     follow: (method, request, onResponse, signal) =>
       run(() => session.follow(method.path, method.requestSerialize(request), onResponse, signal)),
-    close() {
-      isClosed = true;
-      if (inFlight === 0) session.close();
-    },
+    close,
+    [Symbol.dispose]: close,
   };
 }

@@ -12,12 +12,8 @@ export async function withUnnamedFile<T>(
   use: (path: string) => Promise<T>,
 ): Promise<T> {
   const name = join(directory, `.balsa-${randomBytes(8).toString('hex')}`);
-  const file = await open(name, 'wx', 0o600);
-  try {
-    await unlink(name);
-    await writeFile(file, content);
-    return await use(`${await realpath('/proc/self')}/fd/${file.fd}`);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(name, 'wx', 0o600);
+  await unlink(name);
+  await writeFile(file, content);
+  return await use(`${await realpath('/proc/self')}/fd/${file.fd}`);
 }

@@ -28,16 +28,12 @@ export async function listeningPorts(addresses: readonly string[]): Promise<Set<
   for (const { file, protocol, state } of tables) {
     // A kernel without IPv6 has no such table.
     if (file.endsWith('6') && !existsSync(`/proc/net/${file}`)) continue;
-    const handle = await open(`/proc/net/${file}`);
-    try {
-      for await (const line of handle.readLines()) {
-        const [, address, port, found] = /^ *\d+: (\w+):(\w+) \S+ (\w+)/.exec(line) ?? [];
-        if (address === undefined || port === undefined) continue;
-        if (found !== state && protocol === 'TCP') break;
-        if (found === state && relevant.has(addressOf(address))) ports.add(`${Number.parseInt(port, 16)}/${protocol}`);
-      }
-    } finally {
-      await handle.close();
+    await using handle = await open(`/proc/net/${file}`);
+    for await (const line of handle.readLines()) {
+      const [, address, port, found] = /^ *\d+: (\w+):(\w+) \S+ (\w+)/.exec(line) ?? [];
+      if (address === undefined || port === undefined) continue;
+      if (found !== state && protocol === 'TCP') break;
+      if (found === state && relevant.has(addressOf(address))) ports.add(`${Number.parseInt(port, 16)}/${protocol}`);
     }
   }
   return ports;

@@ -20,13 +20,11 @@ function identityOf(options: RuntimeOptions): string {
 
 async function isDocker({ docker, containerRuntimeEndpoint }: RuntimeOptions): Promise<boolean> {
   if (docker || containerRuntimeEndpoint === '') return docker;
-  const runtime = connectRuntime(containerRuntimeEndpoint);
+  using runtime = connectRuntime(containerRuntimeEndpoint);
   try {
     return (await runtime.version()).runtimeName === 'docker';
   } catch {
     return false; // The kubelet reports a runtime that is down.
-  } finally {
-    runtime.close();
   }
 }
 

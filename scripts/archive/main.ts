@@ -1,6 +1,6 @@
 // npm run archive [-- --arch arm64] [-- --out <directory>] [-- --no-build]: builds balsa-<version>-linux-<architecture>.tar.gz,
 // its .sha256 and install.sh in dist/. docs/guide/installation.md describes them.
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempDisposableSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -67,29 +67,26 @@ async function buildArchive(
   installOnHost(['ccache', 'patchelf', 'pigz', ...(isForeign(architecture) ? cross : ['g++'])]);
   const debian = shippedPackages(architecture.name);
   reportUntested(debian, node, makerBuilds, architecture.name);
-  const scratch = mkdtempSync(join(tmpdir(), 'balsa-archive-'));
-  try {
-    const stage = join(scratch, 'balsa');
-    addApplication(stage);
-    say(`compiling the addons for ${architecture.name}`);
-    const addons = await buildAddons(architecture, node, debian.root, scratch, join(stage, 'app/native'));
-    const responder = await buildDnsResponder(architecture, scratch, join(stage, 'app/native'));
-    say('collecting programs, libraries and licences');
-    await addPrograms(debian, architecture, { node, addons, executables: [responder], makerBuilds }, stage);
-    const replaced = makerBuilds.map(({ program }) => program);
-    if (!replaced.includes('helm')) addHelm(architecture, stage);
-    if (!replaced.includes('rclone')) addRclone(architecture, stage);
-    await addImages(debian, architecture, join(stage, 'app/images'));
-    await addLicences(debian, node, makerBuilds, stage);
-    writeFileSync(join(stage, 'RELEASE'), `version=${version}\narchitecture=${architecture.name}\n`);
-    mkdirSync(out, { recursive: true });
-    const archive = join(out, `balsa-${version}-linux-${architecture.name}.tar.gz`);
-    await pack(scratch, archive);
-    copyFileSync(join(projectRoot, 'deploy/install.sh'), join(out, 'install.sh'));
-    return archive;
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'balsa-archive-'));
+  const scratch = temporary.path;
+  const stage = join(scratch, 'balsa');
+  addApplication(stage);
+  say(`compiling the addons for ${architecture.name}`);
+  const addons = await buildAddons(architecture, node, debian.root, scratch, join(stage, 'app/native'));
+  const responder = await buildDnsResponder(architecture, scratch, join(stage, 'app/native'));
+  say('collecting programs, libraries and licences');
+  await addPrograms(debian, architecture, { node, addons, executables: [responder], makerBuilds }, stage);
+  const replaced = makerBuilds.map(({ program }) => program);
+  if (!replaced.includes('helm')) addHelm(architecture, stage);
+  if (!replaced.includes('rclone')) addRclone(architecture, stage);
+  await addImages(debian, architecture, join(stage, 'app/images'));
+  await addLicences(debian, node, makerBuilds, stage);
+  writeFileSync(join(stage, 'RELEASE'), `version=${version}\narchitecture=${architecture.name}\n`);
+  mkdirSync(out, { recursive: true });
+  const archive = join(out, `balsa-${version}-linux-${architecture.name}.tar.gz`);
+  await pack(scratch, archive);
+  copyFileSync(join(projectRoot, 'deploy/install.sh'), join(out, 'install.sh'));
+  return archive;
 }
 
 try {

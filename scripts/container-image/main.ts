@@ -1,6 +1,6 @@
 // npm run image -- <archive> [--out <directory>]: builds balsa-<version>-image-<architecture>.tar and compose.yaml, by default beside
 // the archive. docs/guide/container.md describes them.
-import { copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempDisposableSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -15,18 +15,15 @@ async function buildImage(archive: string, out: string): Promise<string> {
   });
   const field = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(release)?.[1] ?? '';
   const [version, architecture] = [field('version'), architectureNamed(field('architecture'))];
-  const scratch = mkdtempSync(join(tmpdir(), 'balsa-image-'));
-  try {
-    const layers = [await buildBaseLayer(architecture, scratch), archive];
-    const image = join(out, `balsa-${version}-image-${architecture.name}.tar`);
-    mkdirSync(out, { recursive: true });
-    writeFileSync(`${image}.part`, await packImage(layers, version, architecture.name));
-    renameSync(`${image}.part`, image);
-    copyFileSync(join(projectRoot, 'deploy/container/compose.yaml'), join(out, 'compose.yaml'));
-    return image;
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'balsa-image-'));
+  const scratch = temporary.path;
+  const layers = [await buildBaseLayer(architecture, scratch), archive];
+  const image = join(out, `balsa-${version}-image-${architecture.name}.tar`);
+  mkdirSync(out, { recursive: true });
+  writeFileSync(`${image}.part`, await packImage(layers, version, architecture.name));
+  renameSync(`${image}.part`, image);
+  copyFileSync(join(projectRoot, 'deploy/container/compose.yaml'), join(out, 'compose.yaml'));
+  return image;
 }
 
 try {

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cachePath } from './cache.ts';
@@ -39,14 +39,11 @@ export interface CondaRecord {
 
 /** Downloads one package without its dependencies. `architecture` is Node's name. */
 export function fetchCondaPackage(spec: string, architecture: string): CondaRecord {
-  const scratch = mkdtempSync(join(tmpdir(), 'balsa-conda-'));
-  try {
-    const platform = architecture === 'arm64' ? 'linux-aarch64' : 'linux-64';
-    createEnvironment(join(scratch, 'prefix'), [spec], ['--no-deps', '--platform', platform]);
-    const records = join(scratch, 'prefix/conda-meta');
-    const record = readdirSync(records).find((name) => name.endsWith('.json'))!;
-    return JSON.parse(readFileSync(join(records, record), 'utf8'));
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'balsa-conda-'));
+  const scratch = temporary.path;
+  const platform = architecture === 'arm64' ? 'linux-aarch64' : 'linux-64';
+  createEnvironment(join(scratch, 'prefix'), [spec], ['--no-deps', '--platform', platform]);
+  const records = join(scratch, 'prefix/conda-meta');
+  const record = readdirSync(records).find((name) => name.endsWith('.json'))!;
+  return JSON.parse(readFileSync(join(records, record), 'utf8'));
 }

@@ -1,4 +1,12 @@
-import { appendFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { version } from '../../daemon/lib/version.ts';
@@ -54,24 +62,21 @@ function checkComplete(sbom: string, licences: string): void {
 export async function writeSbom(syft: string, file: string): Promise<string> {
   const kind = kinds.find(({ suffix }) => file.endsWith(suffix));
   if (kind === undefined) throw new Error(`${file} is of no known kind: see scripts/release/sbom.ts`);
-  const root = mkdtempSync(join(tmpdir(), 'balsa-sbom-'));
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'balsa-sbom-'));
+  const root = temporary.path;
   const licences = join(root, kind.licences);
   const sbom = `${file}.spdx.json`;
-  try {
-    await run(kind.program, [...kind.args(file), root]);
-    layOutAsDebian(licences, root);
-    const options = [
-      // The catalogers for an image report what is present; those for a directory report what manifests ask for.
-      '--override-default-catalogers=image',
-      '--select-catalogers=+conda-meta-cataloger',
-      `--source-name=${basename(file)}`,
-      `--source-version=${version}`,
-      `--output=spdx-json=${sbom}`,
-    ];
-    await run(syft, ['scan', `dir:${root}`, ...options], { SYFT_CHECK_FOR_APP_UPDATE: 'false' });
-    checkComplete(sbom, licences);
-    return sbom;
-  } finally {
-    rmSync(root, { recursive: true, force: true });
-  }
+  await run(kind.program, [...kind.args(file), root]);
+  layOutAsDebian(licences, root);
+  const options = [
+    // The catalogers for an image report what is present; those for a directory report what manifests ask for.
+    '--override-default-catalogers=image',
+    '--select-catalogers=+conda-meta-cataloger',
+    `--source-name=${basename(file)}`,
+    `--source-version=${version}`,
+    `--output=spdx-json=${sbom}`,
+  ];
+  await run(syft, ['scan', `dir:${root}`, ...options], { SYFT_CHECK_FOR_APP_UPDATE: 'false' });
+  checkComplete(sbom, licences);
+  return sbom;
 }

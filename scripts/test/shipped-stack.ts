@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { buildAddons, buildDnsResponder } from '../archive/addons.ts';
 import { type Architecture, architectures } from '../archive/contents.ts';
@@ -37,22 +37,19 @@ async function install(
   process.stderr.write(`balsa: installing the archive's programs and addons in ${directory}\n`);
   installOnHost(['ccache', 'patchelf', 'g++']);
   mkdirSync(dirname(directory), { recursive: true });
-  const scratch = mkdtempSync(`${directory}.draft-`);
-  try {
-    const [stage, built] = [join(scratch, 'stage'), join(scratch, 'native')];
-    const addons = await buildAddons(architecture, node, debian.root, scratch, built);
-    await buildDnsResponder(architecture, scratch, built);
-    if (!existsSync(directory)) {
-      const code = { node, addons, executables: [], makerBuilds };
-      await addPrograms(debian, architecture, code, stage, join(directory, 'lib'));
-      symlinkSync('../libexec/node', join(stage, 'bin/node'));
-    }
-    // Another process may have finished the same meanwhile.
-    if (!existsSync(directory)) renameSync(stage, directory);
-    if (!existsSync(native)) renameSync(built, native);
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
+  using temporary = mkdtempDisposableSync(`${directory}.draft-`);
+  const scratch = temporary.path;
+  const [stage, built] = [join(scratch, 'stage'), join(scratch, 'native')];
+  const addons = await buildAddons(architecture, node, debian.root, scratch, built);
+  await buildDnsResponder(architecture, scratch, built);
+  if (!existsSync(directory)) {
+    const code = { node, addons, executables: [], makerBuilds };
+    await addPrograms(debian, architecture, code, stage, join(directory, 'lib'));
+    symlinkSync('../libexec/node', join(stage, 'bin/node'));
   }
+  // Another process may have finished the same meanwhile.
+  if (!existsSync(directory)) renameSync(stage, directory);
+  if (!existsSync(native)) renameSync(built, native);
 }
 
 /**

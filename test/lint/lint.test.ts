@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t from 'tap';
@@ -10,18 +10,15 @@ t.setTimeout(600_000);
 
 /** Returns what a check says about a project of `files` with our configuration, and no git. */
 function problems(check: string, files: Record<string, string>): string {
-  const root = mkdtempSync(join(tmpdir(), 'balsa-lint-'));
-  try {
-    for (const name of ['biome.json', '.gitignore', '.clang-format', '.clang-tidy'])
-      writeFileSync(join(root, name), readFileSync(join(projectRoot, name)));
-    for (const [name, text] of Object.entries(files)) {
-      mkdirSync(dirname(join(root, name)), { recursive: true });
-      writeFileSync(join(root, name), text);
-    }
-    return checks[check]!(root).join('\n');
-  } finally {
-    rmSync(root, { recursive: true });
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'balsa-lint-'));
+  const root = temporary.path;
+  for (const name of ['biome.json', '.gitignore', '.clang-format', '.clang-tidy'])
+    writeFileSync(join(root, name), readFileSync(join(projectRoot, name)));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), text);
   }
+  return checks[check]!(root).join('\n');
 }
 
 t.test('imports point down only', async (t) => {

@@ -35,24 +35,20 @@ async function fieldsOf(reader: BoltReader, bucket: string): Promise<Map<string,
 
 /** The images that a pod could name. None if `root` has no containerd. */
 export async function readOldImages(root: string): Promise<OldImage[]> {
-  const file = await open(join(root, 'io.containerd.metadata.v1.bolt/meta.db')).catch(ifAbsent);
+  await using file = await open(join(root, 'io.containerd.metadata.v1.bolt/meta.db')).catch(ifAbsent);
   if (file === undefined) return [];
-  try {
-    const database = await BoltReader.open(file, (await file.stat()).size);
-    const records = await database.within('v1', 'k8s.io', 'images');
-    const names = new Set(records.buckets.filter((name) => fullImageName(name) === name && !isShipped(name)));
-    const images: OldImage[] = [];
-    for (const name of names) {
-      const record = await records.within(name);
-      const fields = await fieldsOf(record, 'target');
-      const target = { digest: fields.get('digest') ?? '', mediaType: fields.get('mediatype') ?? '' };
-      // A pull also stores the image under the name `repository@digest`, so an image without that name was loaded or
-      // tagged locally. k3s adds that name to its preloaded images too, so those are recognized by their label.
-      const hasDigestName = names.has(`${repositoryOf(name)}@${target.digest}`);
-      images.push({ name, target, isLocal: !hasDigestName || (await fieldsOf(record, 'labels')).has(preloadedLabel) });
-    }
-    return images;
-  } finally {
-    await file.close();
+  const database = await BoltReader.open(file, (await file.stat()).size);
+  const records = await database.within('v1', 'k8s.io', 'images');
+  const names = new Set(records.buckets.filter((name) => fullImageName(name) === name && !isShipped(name)));
+  const images: OldImage[] = [];
+  for (const name of names) {
+    const record = await records.within(name);
+    const fields = await fieldsOf(record, 'target');
+    const target = { digest: fields.get('digest') ?? '', mediaType: fields.get('mediatype') ?? '' };
+    // A pull also stores the image under the name `repository@digest`, so an image without that name was loaded or
+    // tagged locally. k3s adds that name to its preloaded images too, so those are recognized by their label.
+    const hasDigestName = names.has(`${repositoryOf(name)}@${target.digest}`);
+    images.push({ name, target, isLocal: !hasDigestName || (await fieldsOf(record, 'labels')).has(preloadedLabel) });
   }
+  return images;
 }

@@ -158,22 +158,18 @@ export class Segment implements Span {
     isWanted: (key: string, version: number) => boolean,
   ): AsyncIterable<Entry[] | undefined> {
     // The segment may expire meanwhile.
-    const file = found.length === 0 ? undefined : await open(this.#blocks).catch(ifMissing(undefined));
+    await using file = found.length === 0 ? undefined : await open(this.#blocks).catch(ifMissing(undefined));
     if (file === undefined) return;
-    try {
-      const decode = async (row: number): Promise<Entry[] | undefined> => {
-        const block = Buffer.alloc(Math.min(rows[row + 2]!, this.bytes));
-        await file.read(block, 0, block.length, rows[row + 1]!);
-        return decodeBlock(block, isWanted);
-      };
-      for (let next = 0; next < found.length;) {
-        const first = next;
-        for (let bytes = 0; next < found.length && next - first < batch.blocks && bytes < batch.bytes; next++)
-          bytes += rows[found[next]! + 2]!;
-        yield* await Promise.all(found.slice(first, next).map(decode));
-      }
-    } finally {
-      await file.close();
+    const decode = async (row: number): Promise<Entry[] | undefined> => {
+      const block = Buffer.alloc(Math.min(rows[row + 2]!, this.bytes));
+      await file.read(block, 0, block.length, rows[row + 1]!);
+      return decodeBlock(block, isWanted);
+    };
+    for (let next = 0; next < found.length;) {
+      const first = next;
+      for (let bytes = 0; next < found.length && next - first < batch.blocks && bytes < batch.bytes; next++)
+        bytes += rows[found[next]! + 2]!;
+      yield* await Promise.all(found.slice(first, next).map(decode));
     }
   }
 

@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -25,20 +25,17 @@ export function certificate(
   issuer?: TestingPair,
   days = 2,
 ): TestingPair {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-certificate-'));
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'balsa-certificate-'));
+  const directory = temporary.path;
   const key = newKey();
   const files = { key, config, 'ca.crt': issuer?.cert ?? '', 'ca.key': issuer?.key ?? '' };
-  try {
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-    const args = [
-      ...['req', '-x509', '-new', '-utf8', '-config', 'config', '-key', 'key', '-days', `${days}`, '-subj', subject],
-      ...(issuer === undefined ? [] : ['-CA', 'ca.crt', '-CAkey', 'ca.key']),
-      ...extensions.flatMap((extension) => ['-addext', extension]),
-    ];
-    return { cert: execFileSync('openssl', args, { cwd: directory, encoding: 'utf8', stdio: 'pipe' }), key };
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  const args = [
+    ...['req', '-x509', '-new', '-utf8', '-config', 'config', '-key', 'key', '-days', `${days}`, '-subj', subject],
+    ...(issuer === undefined ? [] : ['-CA', 'ca.crt', '-CAkey', 'ca.key']),
+    ...extensions.flatMap((extension) => ['-addext', extension]),
+  ];
+  return { cert: execFileSync('openssl', args, { cwd: directory, encoding: 'utf8', stdio: 'pipe' }), key };
 }
 
 export const newCa = (name: string): TestingPair => certificate(`/CN=${name}`, ['basicConstraints=critical,CA:TRUE']);

@@ -19,24 +19,19 @@ export const restrictionsIn = (options: readonly string[] = []): string[] =>
 
 /** containerd reads a container's spec from its record when the container starts, so it can still be changed. */
 async function addToSpec(socket: string, id: string, restricted: readonly Mount[]): Promise<void> {
-  const containerd = connectUnary(socket, { 'containerd-namespace': 'k8s.io' });
-  try {
-    const stored = (await containerd.call(Containers.get, { id }, timeoutMs)).container?.spec;
-    if (stored === undefined) throw new Error('containerd has no spec of the container');
+  using containerd = connectUnary(socket, { 'containerd-namespace': 'k8s.io' });
+  const stored = (await containerd.call(Containers.get, { id }, timeoutMs)).container?.spec;
+  if (stored === undefined) throw new Error('containerd has no spec of the container');
 
-    const spec = parseOciSpec(stored.value);
-    for (const { containerPath, mountOptions } of restricted) {
-      const mounts = spec.mounts?.filter(({ destination }) => destination === containerPath) ?? [];
-      if (mounts.length === 0)
-        throw new Error(`cannot set ${mountOptions}: containerd has no mount at ${containerPath}`);
-      for (const mount of mounts) mount.options = [...new Set([...(mount.options ?? []), ...mountOptions])];
-    }
-
-    const container = { id, spec: { ...stored, value: Buffer.from(JSON.stringify(spec)) } };
-    await containerd.call(Containers.update, { container, updateMask: { paths: ['spec'] } }, timeoutMs);
-  } finally {
-    containerd.close();
+  const spec = parseOciSpec(stored.value);
+  for (const { containerPath, mountOptions } of restricted) {
+    const mounts = spec.mounts?.filter(({ destination }) => destination === containerPath) ?? [];
+    if (mounts.length === 0) throw new Error(`cannot set ${mountOptions}: containerd has no mount at ${containerPath}`);
+    for (const mount of mounts) mount.options = [...new Set([...(mount.options ?? []), ...mountOptions])];
   }
+
+  const container = { id, spec: { ...stored, value: Buffer.from(JSON.stringify(spec)) } };
+  await containerd.call(Containers.update, { container, updateMask: { paths: ['spec'] } }, timeoutMs);
 }
 
 /** Makes containerd honour the `mountOptions` of CRI's mounts. A container that cannot get them is not created. */

@@ -135,26 +135,22 @@ export class PluginRegistry {
   }
 
   async #register(path: string): Promise<Registered> {
-    const client = connectUnary(`unix://${path}`);
+    using client = connectUnary(`unix://${path}`);
+    const info = await client.call(Registration.getInfo, {}, callTimeoutMs);
+    const { type, name, supportedVersions } = info;
+    const endpoint = info.endpoint || path;
+    const tell = (error: string): Promise<unknown> =>
+      client.call(Registration.notifyRegistrationStatus, { pluginRegistered: error === '', error }, callTimeoutMs);
+    const handler = own(this.#handlers, type);
     try {
-      const info = await client.call(Registration.getInfo, {}, callTimeoutMs);
-      const { type, name, supportedVersions } = info;
-      const endpoint = info.endpoint || path;
-      const tell = (error: string): Promise<unknown> =>
-        client.call(Registration.notifyRegistrationStatus, { pluginRegistered: error === '', error }, callTimeoutMs);
-      const handler = own(this.#handlers, type);
-      try {
-        if (handler === undefined) throw new Error(`no handler registered for plugin type: ${type} at socket ${path}`);
-        await handler.register({ name, endpoint, versions: supportedVersions });
-      } catch (error) {
-        await tell(`RegisterPlugin error -- plugin registration failed with err: ${errorMessage(error)}`);
-        throw error;
-      }
-      await tell('');
-      this.#logger.info({ plugin: name, type }, 'registered a plugin');
-      return { type, name, endpoint };
-    } finally {
-      client.close();
+      if (handler === undefined) throw new Error(`no handler registered for plugin type: ${type} at socket ${path}`);
+      await handler.register({ name, endpoint, versions: supportedVersions });
+    } catch (error) {
+      await tell(`RegisterPlugin error -- plugin registration failed with err: ${errorMessage(error)}`);
+      throw error;
     }
+    await tell('');
+    this.#logger.info({ plugin: name, type }, 'registered a plugin');
+    return { type, name, endpoint };
   }
 }

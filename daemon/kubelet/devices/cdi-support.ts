@@ -7,13 +7,9 @@ import { connectUnary } from '../unary-client.ts';
 const statusTimeoutMs = 10_000;
 
 async function containerdEnablesCdi(socket: string): Promise<boolean> {
-  const client = connectUnary(`unix://${socket}`);
-  try {
-    const { info } = await client.call(RuntimeServiceService.status, { verbose: true }, statusTimeoutMs);
-    return JSON.parse(info['config'] ?? '{}').enableCDI !== false;
-  } finally {
-    client.close();
-  }
+  using client = connectUnary(`unix://${socket}`);
+  const { info } = await client.call(RuntimeServiceService.status, { verbose: true }, statusTimeoutMs);
+  return JSON.parse(info['config'] ?? '{}').enableCDI !== false;
 }
 
 /** Why the runtime would start a container without its CDI devices; undefined if it would not. */

@@ -55,7 +55,7 @@ export class DraDriver {
     claim: Claim,
     signal?: AbortSignal,
   ): Promise<Result> {
-    const client = connectUnary(`unix://${this.#socket}`);
+    using client = connectUnary(`unix://${this.#socket}`);
     const path = method.path.replace('.v1.', `.${this.#apiVersion}.`);
     try {
       const { claims } = await client.call({ ...method, path }, { claims: [claim] }, callTimeoutMs, signal);
@@ -65,8 +65,6 @@ export class DraDriver {
       return result;
     } catch (error) {
       throw new Error(`${name} of driver ${this.name} failed for ResourceClaim ${claim.name}: ${errorMessage(error)}`);
-    } finally {
-      client.close();
     }
   }
 }

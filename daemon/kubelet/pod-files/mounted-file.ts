@@ -12,15 +12,11 @@ async function withRegularFile<T>(
   mode: number,
   use: (file: FileHandle, status: Stats) => Promise<T>,
 ): Promise<T> {
-  const file = await open(path, flags | O_NOFOLLOW | O_NONBLOCK, mode);
-  try {
-    // The inode of an open file is in memory, so this waits for no disk.
-    const status = fstatSync(file.fd);
-    if (!status.isFile()) throw new Error(`${path} is not a regular file`);
-    return await use(file, status);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, flags | O_NOFOLLOW | O_NONBLOCK, mode);
+  // The inode of an open file is in memory, so this waits for no disk.
+  const status = fstatSync(file.fd);
+  if (!status.isFile()) throw new Error(`${path} is not a regular file`);
+  return await use(file, status);
 }
 
 async function read(file: FileHandle, length: number, position: number): Promise<Buffer> {

@@ -47,20 +47,16 @@ export async function stopReplacedPods(run: OfflineRun, options: Options): Promi
   for (const { metadata } of bound.items) if (metadata.deletionTimestamp === undefined) suspects.delete(metadata.uid);
   if (suspects.size === 0) return;
 
-  const runtime = connectRuntime(runtimeEndpoint);
-  try {
-    // A pod that has run all along is left to the kubelet, which gives it its whole grace period.
-    const restarted = (await runtime.listPodSandboxes())
-      .filter(({ metadata, createdAt }) => suspects.has(metadata?.uid) && Number(createdAt) / 1e6 >= run.since)
-      .flatMap(({ metadata }) => metadata ?? []);
-    if (restarted.length === 0) return;
+  using runtime = connectRuntime(runtimeEndpoint);
+  // A pod that has run all along is left to the kubelet, which gives it its whole grace period.
+  const restarted = (await runtime.listPodSandboxes())
+    .filter(({ metadata, createdAt }) => suspects.has(metadata?.uid) && Number(createdAt) / 1e6 >= run.since)
+    .flatMap(({ metadata }) => metadata ?? []);
+  if (restarted.length === 0) return;
 
-    const names = restarted.map(({ namespace, name }) => `${namespace}/${name}`);
-    logger.warn({ pods: names }, 'these pods were deleted while the node was off: stopping them before others start');
-    const uids = restarted.map(({ uid }) => uid);
-    const failures = await unlessAborted(stopAllPods(runtime, nodeName, logger, uids), signal);
-    if (failures.length > 0) logger.error({ failures }, 'cannot stop deleted pods: the kubelet goes on trying');
-  } finally {
-    runtime.close();
-  }
+  const names = restarted.map(({ namespace, name }) => `${namespace}/${name}`);
+  logger.warn({ pods: names }, 'these pods were deleted while the node was off: stopping them before others start');
+  const uids = restarted.map(({ uid }) => uid);
+  const failures = await unlessAborted(stopAllPods(runtime, nodeName, logger, uids), signal);
+  if (failures.length > 0) logger.error({ failures }, 'cannot stop deleted pods: the kubelet goes on trying');
 }

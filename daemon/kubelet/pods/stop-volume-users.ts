@@ -37,7 +37,7 @@ export async function stopVolumeUsers(
   const paths = { root: join(dataDir, 'kubelet'), podLogs: podLogsDir };
   const uids = (await namesIn(podsDirectory(paths))).filter((uid) => servedDirectories(paths, uid).some(existsSync));
   if (uids.length === 0) return;
-  const runtime = connectRuntime(endpoint);
+  using runtime = connectRuntime(endpoint);
   try {
     const failures = await stopAllPods(runtime, nodeName, logger, uids);
     if (failures.length > 0) throw new Error(failures.join('; '));
@@ -45,7 +45,5 @@ export async function stopVolumeUsers(
     for (const directory of [...ofPods, join(pluginsDirectory(paths), csi)]) await unmountBelow(directory);
   } catch (err) {
     logger.warn({ err }, 'cannot release the CSI and NFS volumes before the other pods stop');
-  } finally {
-    runtime.close();
   }
 }

@@ -23,19 +23,15 @@ interface Options {
 
 /** Returns the pids of a container's execs that SIGKILL has ended since that time, and whose output is still open. */
 async function killedExecs(socket: string, containerId: string, sinceMs: number): Promise<number[]> {
-  const containerd = connectUnary(socket, { 'containerd-namespace': 'k8s.io' });
-  try {
-    const pids: number[] = [];
-    for (const execId of await openExecIds(socket, containerId)) {
-      const response = await containerd.call(Tasks.get, { containerId, execId }, callTimeoutMs).catch(ifNotFound);
-      const { pid = 0, exitStatus, exitedAt } = response?.process ?? {};
-      if (pid === 0 || exitStatus !== killedExitCode || exitedAt === undefined) continue;
-      if (Number(exitedAt.seconds) * 1000 + exitedAt.nanos / 1e6 >= sinceMs) pids.push(pid);
-    }
-    return pids;
-  } finally {
-    containerd.close();
+  using containerd = connectUnary(socket, { 'containerd-namespace': 'k8s.io' });
+  const pids: number[] = [];
+  for (const execId of await openExecIds(socket, containerId)) {
+    const response = await containerd.call(Tasks.get, { containerId, execId }, callTimeoutMs).catch(ifNotFound);
+    const { pid = 0, exitStatus, exitedAt } = response?.process ?? {};
+    if (pid === 0 || exitStatus !== killedExitCode || exitedAt === undefined) continue;
+    if (Number(exitedAt.seconds) * 1000 + exitedAt.nanos / 1e6 >= sinceMs) pids.push(pid);
   }
+  return pids;
 }
 
 /**

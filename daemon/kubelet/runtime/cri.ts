@@ -95,7 +95,7 @@ type Call = <Request, Response>(
 ) => Promise<Response>;
 
 /** The CRI v1 runtime behind `endpoint` (`unix:///path`). Connects on the first call and again whenever the link is lost. */
-export function connectRuntime(endpoint: string, observe: CallObserver = () => {}): ContainerRuntime {
+export function connectRuntime(endpoint: string, observe: CallObserver = () => {}): ContainerRuntime & Disposable {
   const client = connectUnary(endpoint);
   const call: Call = async (method, request, timeoutMs = defaultTimeoutMs, signal) => {
     const began = performance.now();
@@ -116,7 +116,8 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
     ...streamingCalls(call),
     ...imageCalls(call),
     followEvents: (onEvent, signal) => client.follow(Runtime.getContainerEvents, {}, onEvent, signal),
-    close: () => client.close(),
+    close: client.close,
+    [Symbol.dispose]: client.close,
   };
 }
 

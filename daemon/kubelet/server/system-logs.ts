@@ -37,15 +37,11 @@ export async function sendSystemLog(directory: string, { pathname }: URL, respon
 
 /** As much as the file has now: it may be written to. */
 async function sendFile(file: string, size: number, response: ServerResponse): Promise<void> {
-  const handle = await open(file);
-  try {
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(512), 0, 512, 0);
-    const isText = buffer.subarray(0, bytesRead).every((byte) => byte >= 0x20 || [9, 10, 12, 13, 27].includes(byte));
-    const type = isText ? 'text/plain; charset=utf-8' : 'application/octet-stream';
-    response.writeHead(200, { 'Content-Type': type, 'Content-Length': size });
-    if (size === 0) response.end();
-    else await pipeline(handle.createReadStream({ start: 0, end: size - 1, autoClose: false }), response);
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(file);
+  const { buffer, bytesRead } = await handle.read(Buffer.alloc(512), 0, 512, 0);
+  const isText = buffer.subarray(0, bytesRead).every((byte) => byte >= 0x20 || [9, 10, 12, 13, 27].includes(byte));
+  const type = isText ? 'text/plain; charset=utf-8' : 'application/octet-stream';
+  response.writeHead(200, { 'Content-Type': type, 'Content-Length': size });
+  if (size === 0) response.end();
+  else await pipeline(handle.createReadStream({ start: 0, end: size - 1, autoClose: false }), response);
 }

@@ -13,12 +13,8 @@ const directory = mkdtempSync(join(tmpdir(), 'balsa-bolt-'));
 t.teardown(() => rmSync(directory, { recursive: true }));
 
 async function withFile<T>(use: (file: FileHandle) => Promise<T>): Promise<T> {
-  const file = await open(join(directory, 'file'), 'w+');
-  try {
-    return await use(file);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(join(directory, 'file'), 'w+');
+  return await use(file);
 }
 
 async function write(file: FileHandle, buckets: ReadonlyMap<string, readonly BoltEntry[]>): Promise<number> {

@@ -96,7 +96,7 @@ export async function withSnapshotFile<T>(
   path: string,
   read: (reader: BoltReader, size: number) => Promise<T>,
 ): Promise<T> {
-  const file = await open(path, 'r');
+  await using file = await open(path, 'r');
   try {
     const { size } = await file.stat();
     if (!hasSnapshotSize(size)) {
@@ -116,8 +116,6 @@ export async function withSnapshotFile<T>(
       throw new SnapshotFileError(`${path}: ${error.message}`);
     }
     throw error;
-  } finally {
-    await file.close();
   }
 }
 

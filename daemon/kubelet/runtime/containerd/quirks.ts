@@ -63,13 +63,11 @@ async function hasReader(fifo: string): Promise<boolean> {
 async function discardStdin(exec: string): Promise<void> {
   // A child of the command keeps the session, and may still want the input.
   if (await hasReader(`${exec}-stdout`)) return;
-  const stdin = await open(`${exec}-stdin`, constants.O_RDONLY | constants.O_NONBLOCK);
+  await using stdin = await open(`${exec}-stdin`, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     await stdin.read(Buffer.allocUnsafe(fifoBytes), 0, fifoBytes, null);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
-  } finally {
-    await stdin.close();
   }
 }
 

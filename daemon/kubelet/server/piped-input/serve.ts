@@ -59,28 +59,24 @@ export async function servePipedInput(
   const { containerId, command } = session;
   if (command?.length === 0) throw new HttpError(400, 'you must specify a command');
 
-  const containerd = connectUnary(runtimeSocket, { 'containerd-namespace': 'k8s.io' });
-  try {
-    const { process: task } = await containerd.call(Tasks.get, { containerId, execId: '' }, callTimeoutMs);
-    if (task === undefined || !(await stat(task.stdout).catch(ifMissing(undefined)))?.isFIFO()) return false;
+  using containerd = connectUnary(runtimeSocket, { 'containerd-namespace': 'k8s.io' });
+  const { process: task } = await containerd.call(Tasks.get, { containerId, execId: '' }, callTimeoutMs);
+  if (task === undefined || !(await stat(task.stdout).catch(ifMissing(undefined)))?.isFIFO()) return false;
 
-    const client = await (speaksSpdy(request) ? acceptSpdyClient : acceptWebSocketClient)(request, head, session);
-    if (client === undefined) return true;
-    revoked.addEventListener('abort', () => client.finish(revoked.reason.status));
-    try {
-      revoked.throwIfAborted();
-      if (command === undefined) client.finish(await attach({ runtime, containerd, containerId, task }, client));
-      else {
-        // containerd removes its directory of FIFOs with the container, and so also what a crash leaves there.
-        const fifoRoot = dirname(dirname(task.stdout));
-        client.finish(exitStatus(await exec(containerd, { containerId, command, fifoRoot }, client)));
-      }
-    } catch (error) {
-      const action = command === undefined ? 'attaching to' : 'executing command in';
-      client.finish(errorStatus(`error ${action} container: ${errorMessage(error)}`));
+  const client = await (speaksSpdy(request) ? acceptSpdyClient : acceptWebSocketClient)(request, head, session);
+  if (client === undefined) return true;
+  revoked.addEventListener('abort', () => client.finish(revoked.reason.status));
+  try {
+    revoked.throwIfAborted();
+    if (command === undefined) client.finish(await attach({ runtime, containerd, containerId, task }, client));
+    else {
+      // containerd removes its directory of FIFOs with the container, and so also what a crash leaves there.
+      const fifoRoot = dirname(dirname(task.stdout));
+      client.finish(exitStatus(await exec(containerd, { containerId, command, fifoRoot }, client)));
     }
-    return true;
-  } finally {
-    containerd.close();
+  } catch (error) {
+    const action = command === undefined ? 'attaching to' : 'executing command in';
+    client.finish(errorStatus(`error ${action} container: ${errorMessage(error)}`));
   }
+  return true;
 }
