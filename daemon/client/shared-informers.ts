@@ -80,8 +80,8 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
   readonly #settings: SharedInformersOptions;
   readonly #handlers = new Set<InformerHandler<T>>();
   readonly #abort = new AbortController();
-  readonly synced: Promise<void>;
-  #markSynced: () => void = () => {};
+  readonly #synced = Promise.withResolvers<void>();
+  readonly synced = this.#synced.promise;
   #hasSynced = false;
   #running: Promise<void> | undefined;
 
@@ -102,9 +102,6 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     this.#random = settings.random ?? Math.random;
     this.#settings = settings;
     this.lister = new IndexedCache<T>();
-    this.synced = new Promise((resolve) => {
-      this.#markSynced = resolve;
-    });
   }
 
   hasSynced(): boolean {
@@ -131,7 +128,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     this.#abort.abort();
     await this.#running;
     this.#listFailure.clear();
-    this.#markSynced();
+    this.#synced.resolve();
   }
 
   #run(): Promise<void> {
@@ -151,7 +148,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     const unsubscribe = informer.addHandler({ onAdd: onSet, onUpdate: onSet, onDelete });
     await Promise.race([synced, stopped]);
     this.#hasSynced = !signal.aborted;
-    this.#markSynced();
+    this.#synced.resolve();
     await stopped;
     unsubscribe();
     await release();
@@ -195,7 +192,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     // A resource that is not served has no objects, and the check storage-readable reports those that cannot be read.
     if (step === 'list' && !isApiError(error, 'NotFound') && !isUnreadableError(error))
       this.#listFailure.failed(failureOf(`cannot list ${fields.resource}`, error));
-    if (isUnreadableError(error) && this.#syncsWithoutUnreadable) this.#markSynced();
+    if (isUnreadableError(error) && this.#syncsWithoutUnreadable) this.#synced.resolve();
     return { relist: false };
   }
 
@@ -215,7 +212,7 @@ class ResourceInformer<T extends KubernetesObject> implements Informer<T> {
     await this.#replace(list.items);
     this.lastHeardAt = this.#clock.elapsed();
     this.#hasSynced = true;
-    this.#markSynced();
+    this.#synced.resolve();
     return list.metadata.resourceVersion ?? '';
   }
 

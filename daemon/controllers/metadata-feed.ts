@@ -32,9 +32,9 @@ export class MetadataFeed {
   readonly #abort = new AbortController();
   readonly #uids = new Set<string>();
   readonly #done: Promise<void>;
-  #markListed: () => void = () => {};
+  readonly #listed = Promise.withResolvers<void>();
   /** Resolves after the first attempt to list, successful or not. */
-  readonly listed: Promise<void>;
+  readonly listed = this.#listed.promise;
   /** The first list is in flight or the last one failed, so the handler may not know all objects. */
   isIncomplete = true;
 
@@ -44,15 +44,12 @@ export class MetadataFeed {
     this.#handler = handler;
     this.#clock = clock;
     this.#logger = logger;
-    this.listed = new Promise((resolve) => {
-      this.#markListed = resolve;
-    });
     this.#done = this.#run();
   }
 
   async stop(): Promise<void> {
     this.#abort.abort();
-    this.#markListed();
+    this.#listed.resolve();
     await this.#done;
   }
 
@@ -100,7 +97,7 @@ export class MetadataFeed {
       this.isIncomplete = !isNotServed(error);
       throw error;
     } finally {
-      this.#markListed();
+      this.#listed.resolve();
     }
   }
 

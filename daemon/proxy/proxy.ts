@@ -120,7 +120,8 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
 
 class ServiceProxy implements Proxy {
   readonly mode: RuleBackend['name'];
-  readonly synced: Promise<void>;
+  readonly #synced = Promise.withResolvers<void>();
+  readonly synced = this.#synced.promise;
   readonly #options: ProxyOptions;
   readonly #netlink: Netlink;
   readonly #backend: RuleBackend;
@@ -139,7 +140,6 @@ class ServiceProxy implements Proxy {
   readonly #nodeBalancer: NodeBalancer | undefined;
   readonly #failover: Failover | undefined;
   readonly #unsubscribe: readonly (() => void)[];
-  #markSynced: () => void = () => {};
   #healthServer: Server | undefined;
   #poolReport = (): object => ({});
   #metricsServer: Awaited<ReturnType<typeof listenForMetrics>>;
@@ -163,9 +163,6 @@ class ServiceProxy implements Proxy {
       maxSyncInterval: maxInterval = 30_000,
     } = options;
     this.mode = backend.name;
-    this.synced = new Promise((resolve) => {
-      this.#markSynced = resolve;
-    });
     this.#options = options;
     this.#netlink = netlink;
     this.#backend = backend;
@@ -328,7 +325,7 @@ class ServiceProxy implements Proxy {
     }
     for (const port of applied.conflicts)
       logger.warn({ port }, "a Service's address and port are already used by another Service");
-    this.#markSynced();
+    this.#synced.resolve();
   }
 }
 

@@ -9,20 +9,16 @@ const dialTimeoutMs = 30_000;
 
 /** Tries several ways to one destination, each when the one before has failed or is slow. The first connection wins. */
 export class DialRace {
+  readonly #outcome = Promise.withResolvers<Duplex>();
   /** Rejects with the last error once every attempt has failed. */
-  readonly winner: Promise<Duplex>;
+  readonly winner = this.#outcome.promise;
   readonly #queue: Attempt[];
   readonly #over = new AbortController();
-  #resolve!: (socket: Duplex) => void;
-  #reject!: (error: unknown) => void;
   #inFlight = 0;
   #stagger: NodeJS.Timeout | undefined;
 
   constructor(attempts: readonly Attempt[], signal: AbortSignal | undefined) {
     this.#queue = [...attempts];
-    this.winner = new Promise((resolve, reject) => {
-      [this.#resolve, this.#reject] = [resolve, reject];
-    });
     const expire = (): void => this.fail(Object.assign(new Error('i/o timeout'), { code: 'ETIMEDOUT' }));
     const deadline = setTimeout(expire, dialTimeoutMs).unref();
     const cancel = (): void => this.fail(signal?.reason);
@@ -43,7 +39,7 @@ export class DialRace {
 
   /** Ends all attempts. */
   fail(error: unknown): void {
-    this.#reject(error);
+    this.#outcome.reject(error);
     this.#over.abort();
   }
 
@@ -57,7 +53,7 @@ export class DialRace {
     attempt(signal).then(
       (socket) => {
         if (signal.aborted) socket.destroy();
-        this.#resolve(socket);
+        this.#outcome.resolve(socket);
         this.#over.abort();
       },
       (error: unknown) => {

@@ -1,18 +1,15 @@
 /** How far the API server has come between its start and its stop. `/readyz` reports it. */
 export class Phase {
   isStopping = false;
-  #release = (): void => {};
-  #bootstrap: Promise<void> | undefined = new Promise((resolve) => {
-    this.#release = resolve;
-  });
+  #bootstrap: PromiseWithResolvers<void> | undefined = Promise.withResolvers();
 
   /** Resolves when the server has bootstrapped, and is undefined from then on. */
   get bootstrap(): Promise<void> | undefined {
-    return this.#bootstrap;
+    return this.#bootstrap?.promise;
   }
 
   endBootstrap(): void {
+    this.#bootstrap?.resolve();
     this.#bootstrap = undefined;
-    this.#release();
   }
 }

@@ -100,12 +100,12 @@ export class RaftThread {
     this.#worker = startWorker('raft-worker', import.meta.url, {
       workerData: { ...setup, alone, fsyncs, commits } satisfies RaftThreadSetup,
     });
-    let started!: (address: { host: string; port: number } | undefined) => void;
-    let failed!: (error: Error) => void;
-    this.started = new Promise((resolve, reject) => {
-      started = resolve;
-      failed = reject;
-    });
+    const {
+      promise,
+      resolve: started,
+      reject: failed,
+    } = Promise.withResolvers<{ host: string; port: number } | undefined>();
+    this.started = promise;
     this.started.catch(() => {
       // The caller that starts the store awaits this promise. A later failure is reported as fatal.
     });

@@ -69,13 +69,9 @@ export class Gate {
 
   /** Makes the matching writes wait. */
   hold(matches: (transition: Transition) => boolean): Hold {
-    let [hasArrived, arrive, open] = [false, () => {}, () => {}];
-    const arrived = new Promise<void>((resolve) => {
-      arrive = resolve;
-    });
-    const opened = new Promise<void>((resolve) => {
-      open = resolve;
-    });
+    let hasArrived = false;
+    const { promise: arrived, resolve: arrive } = Promise.withResolvers<void>();
+    const { promise: opened, resolve: open } = Promise.withResolvers<void>();
     const stop = this.observe((transition) => {
       if (!matches(transition)) return;
       hasArrived = true;

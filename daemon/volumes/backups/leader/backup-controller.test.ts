@@ -423,7 +423,7 @@ t.test('a failed check stops pruning and no backup, until it passes', async (t) 
   await lab.start();
   await lab.finishAll();
   t.same(lab.events, ['balsa-volume-backups CheckFailed']);
-  const { promise, resolve } = withResolvers();
+  const { promise, resolve } = Promise.withResolvers<void>();
   lab.faults.check = promise;
   await lab.changeLeader();
   t.match(lab.problems(), /^check: .*pack is damaged$/);
@@ -439,7 +439,7 @@ t.test('a failed check stops pruning and no backup, until it passes', async (t) 
 
 t.test('pruning and the snapshot get their turns when rounds overlap, and backups wait for pruning', async (t) => {
   const lab = new Lab(t, { a: 'n1', b: 'n1' }, 'schedule: 1m');
-  const { promise, resolve } = withResolvers();
+  const { promise, resolve } = Promise.withResolvers<void>();
   lab.faults.prune = promise;
   await lab.start();
   await lab.pass(minute);
@@ -479,7 +479,7 @@ t.test('a namespace that always has a backup running is reported, and has to wai
 t.test('a prune that waits for a restore test or for locks is reported, also if leaders change', async (t) => {
   const lab = new Lab(t, {});
   lab.faults.prune = new ResticError('Locked', 'locked');
-  const { promise, resolve } = withResolvers();
+  const { promise, resolve } = Promise.withResolvers<void>();
   await lab.start({ testRestore: () => promise });
   for (const ms of [hour, hour]) await lab.pass(ms);
   t.match(lab.problems(), /^prune: .* no turn in 3 backup runs/);
@@ -507,11 +507,6 @@ t.test('on an external etcd status says that there is no snapshot, and keep: all
   t.same(lab.calls, ['create', 'check 1/10']);
   t.match(backupStatuses(lab.controller.report()), [{ name: 'snapshot', state: 'running', message: /etcdctl/ }]);
 });
-
-function withResolvers() {
-  let resolve = () => {};
-  return { promise: new Promise((done) => (resolve = done)), resolve };
-}
 
 const usersOf = (name, claims) => ({
   metadata: { name, namespace: 'ns' },
