@@ -1,5 +1,4 @@
 // For streams of hundreds of megabytes. V8 collects the whole heap for every 64 MiB of new buffers, unless they are freed first.
-// On Node 24, relaying 1 GiB from a TCP socket takes no full collection and 0.8 s of CPU time, against 21 and 2.7 s without freeing.
 //
 // Node 26 delivers TLS data as views of larger buffers, which cannot be freed here. A bulk stream
 // then leaves about 64 MiB of garbage between collections.

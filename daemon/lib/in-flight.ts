@@ -4,7 +4,7 @@ interface Held<V> {
 
 /**
  * A Map, oldest entry first, that clears a value on removal. V8 keeps a Map's old hash tables, and their values, until the next full
- * collection. On Node 24, 20,000 updates of 1 KiB take a server 6 full collections, against 14 without the clearing.
+ * collection.
  */
 export class InFlight<K, V> {
   readonly #held = new Map<K, Held<V>>();

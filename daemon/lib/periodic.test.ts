@@ -42,7 +42,6 @@ t.test("an interval beyond the range of Node's timers is kept", async (t) => {
 
 t.test('aligned tasks run in the same moments, whenever they began', async (t) => {
   let now = 0;
-  // Node 20's mock timers go on with an interval that is cleared in its own callback.
   const timers = new Set<{ run(): void; dueAt: number }>();
   mock.method(globalThis, 'setInterval', (run: () => void, ms: number) => {
     const timer = { run, dueAt: now + ms, unref() {} };

@@ -56,7 +56,6 @@ export const ownMemory: ProcessMemory = {
 
 /**
  * Returns the memory of a burst to the kernel once the daemon is idle. V8 collects when it allocates, and so would keep it.
- * 45 s after 25,000 writes of 1 KiB, a server on Node 24 is resident with 210 MiB, against 319 MiB without this.
  */
 export function releaseIdleMemory(logger: Logger, memory: ProcessMemory = ownMemory, clock: Clock = systemClock): void {
   let cpuMs = memory.cpuMs();

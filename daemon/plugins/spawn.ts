@@ -24,9 +24,9 @@ export function spawnPluginProcess(settings: ProcessSettings, memoryLimitMiB: nu
     process.execPath,
     ...caStoreFlags(),
     `--max-old-space-size=${Math.floor(memoryLimitMiB * 0.75)}`,
-    // A plugin that keeps the last 2,000 of 10,000 pods of 3 KiB uses 47 MiB on Node 24, against 86 MiB without this flag.
+    // A small young generation nearly halves the memory of a plugin that sees many objects.
     '--max-semi-space-size=4',
-    // One worker for V8 saves three threads on Node 24: 24 MiB of the data limit, and about 1 MiB of memory.
+    // One worker for V8 saves three threads: 24 MiB of the data limit, and about 1 MiB of memory.
     '--v8-pool-size=1',
     '--experimental-vm-modules',
     '--experimental-import-meta-resolve',

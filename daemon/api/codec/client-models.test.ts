@@ -5,7 +5,7 @@ import { equalJson } from '../../apimachinery/json-value.ts';
 import { decodeProtobuf } from '../protobuf/decode.ts';
 import { encodeMessage } from '../protobuf/encode.ts';
 
-/** The client's models alone: the client itself wants a newer Node than this project does. */
+/** The client's models alone: they need none of its HTTP libraries. */
 const modelsFile = new URL('../../../node_modules/@kubernetes/client-node/dist/gen/models/all.js', import.meta.url);
 const models = (await import(modelsFile.href)) as Readonly<Record<string, unknown>>;
 

@@ -54,7 +54,7 @@ interface Reply {
   readonly error?: { readonly message: string; readonly code?: string };
 }
 
-/** Node 24's readline also ends lines at U+2028 and U+2029, which file names may contain. */
+/** Node's readline also ends lines at U+2028 and U+2029, which file names may contain. */
 const withoutSeparators = (json: string): string =>
   json.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029');
 
@@ -69,7 +69,7 @@ export class FileProcess {
 
   constructor() {
     const variables = [`UV_THREADPOOL_SIZE=${threadsPerProcess}`, 'UV_USE_IO_URING=0', 'MALLOC_ARENA_MAX=1'];
-    // After 20,000 calls of `lstat`, Node 24 is resident with 65 MiB with this young generation, against 70 MiB with the default.
+    // The smallest young generation saves a few MiB.
     const args = [...variables, process.execPath, '--max-semi-space-size=1', '--eval', program];
     this.#child = spawnChild({ program: '/usr/bin/env', args }, ['pipe', 'pipe', 'ignore']);
     this.#child.on('error', (error) => this.#end(error.message)).unref();

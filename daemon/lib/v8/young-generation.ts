@@ -1,7 +1,7 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** A semi-space doubles when it grows, so it ends at 16 MiB, which is the limit of Node 20 and 22. */
+/** A semi-space doubles when it grows, so it ends at 16 MiB. */
 const growsBelowBytes = 12 << 20;
 /** Beside a large old generation it may grow further: there, full collections cost more than the memory does. */
 const growsBelowShareOfOld = 1 / 12;
@@ -10,17 +10,15 @@ let isLimited = false;
 
 /**
  * For an agent. One long list would grow V8's young generation to as much as 128 MiB, which pays only at a server's rate of requests.
- * `--max-semi-space-size` cannot be set once the role is known. A Node 24 process that decodes and keeps 20,000 pods is
- * resident with 105 MiB, against 134 MiB without this.
+ * `--max-semi-space-size` cannot be set once the role is known.
  */
 export function keepYoungGenerationSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
 }
 
 /**
- * For a server. Keeps V8's young generation in proportion to the heap. Node 24 grows it to 128 MiB in any burst. `--max-semi-space-size` would
- * also raise the limit on small machines, and change the heap size that the API's memory budget follows. During 25,000 writes of 1 KiB,
- * a server on Node 24 peaks at 306 MiB resident, against 382 MiB without this.
+ * For a server. Keeps V8's young generation in proportion to the heap. V8 grows it to 128 MiB in any burst. `--max-semi-space-size` would
+ * also raise the limit on small machines, and change the heap size that the API's memory budget follows.
  */
 export function limitYoungGeneration(): void {
   // A node starts again within its process when its address changes.

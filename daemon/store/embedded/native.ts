@@ -119,9 +119,8 @@ export interface SnapshotInstall {
 
 /**
  * The addon's own face; every method is on the object `open` returns.
- * The addon copies small results instead of making external buffers (native/store/binding_values.cc). In a model of it on Node 24,
- * 20,000 ArrayBuffers of 32 KiB peak at 252 to 286 MiB resident, against 277 to 403 MiB, and 200,000 Buffers of 1 KiB take
- * 1.0 s of CPU time, against 1.15 s.
+ * The addon copies small results instead of making external buffers (native/store/binding_values.cc),
+ * which takes less memory and less time.
  */
 interface RawStore {
   close(): void;

@@ -45,10 +45,7 @@ export function field(name: string, value: string): Field {
   };
 }
 
-/**
- * Lends no names. V8 makes a hash table of an object that has no prototype at all: filling a million objects with 8 headers takes
- * 291 ms of CPU time on Node 24 with this prototype, against 526 ms with none.
- */
+/** Lends no names. V8 makes a hash table of an object that has no prototype at all, which is slower to fill. */
 const bare: object = Object.create(null);
 
 /** Returns undefined if the headers are malformed. */

@@ -17,7 +17,7 @@ func counters() map[string]float64 {
 	apiThread := fmt.Sprintf("/proc/%d/task/%[1]d", pid)
 	store := readStat(fmt.Sprint("/proc/", cluster.EtcdPid)).cpuSeconds
 	for _, thread := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))) {
-		// By Node 24's names. The addon's threads inherit that of the main thread.
+		// By Node's names. The addon's threads inherit that of the main thread.
 		stat := readStat(thread)
 		isNative := stat.name == "MainThread" && thread != apiThread
 		if isNative || strings.HasPrefix(stat.name, "rocksdb") || stat.name == "WorkerThread" {
