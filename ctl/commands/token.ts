@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { defaultJoinPort } from '../../daemon/membership/join/join-address.ts';
 import type { CreateTokenResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
@@ -7,8 +6,8 @@ import { flagSeconds } from '../command-line/durations.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 
-/** Without a port, `--join` tries the API's port first. Naming the default join port would suggest that it must be open. */
-const withoutDefaultPort = (address: string): string => address.replace(new RegExp(`:${defaultJoinPort}$`), '');
+/** compat(0.6.0): Such a server names the port 6441, which `--join` takes for 6443 too. */
+const withoutDefaultPort = (address: string): string => address.replace(/:644[13]$/, '');
 
 /** Returns the commands that join a node with a new token. A new machine has no `balsad` yet, so its command comes first. */
 export function joinHints({ token, address, externalAddress }: CreateTokenResponse, role: string): string[] {

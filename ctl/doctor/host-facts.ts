@@ -102,7 +102,7 @@ export const programNames = [
 ];
 export const pluginNames = cniPluginNames;
 /** Options whose ports an agent leaves alone. */
-const serverPorts = new Set(['apiPort', 'storeClientPort', 'storePeerPort', 'controlPort', 'joinPort']);
+const serverPorts = new Set(['apiPort', 'storeClientPort', 'storePeerPort', 'controlPort']);
 
 const kernelProbes: Readonly<Record<string, readonly string[]>> = {
   nftables: ['nft', 'add', 'table', 'inet', 'balsa-doctor'],

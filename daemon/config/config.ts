@@ -42,6 +42,8 @@ export function addConfigOptions(command: Command, warn: Warn = warnOnStderr): C
         addsUp ? new ListOption(usage, help).argParser(mergeRepeated(row, flag, warn)) : new Option(usage, help),
       );
   }
+  // Known only so that `givenOptions` can say why it is refused.
+  command.addOption(new Option('--join-port <port>').hideHelp());
   command.option('--help-all', 'show every option').on('option:help-all', () => command.help());
   return explainK3sFlags(command);
 }

@@ -8,7 +8,6 @@ const rows = [
   { option: 'ingressHttpsPort', role: 'agent', part: 'ingress' },
   { option: 'storePeerPort', role: 'server' },
   { option: 'controlPort', role: 'server' },
-  { option: 'joinPort', role: 'server' },
   { option: 'apiPort', role: 'server' },
   { option: 'kubeletPort', role: 'agent' },
   { option: 'proxyHealthPort', role: 'agent', part: 'proxy' },

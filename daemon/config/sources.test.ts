@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { loadConfig, resolveConfig } from './config.ts';
+import { configFromArguments, loadConfig, resolveConfig } from './config.ts';
 import { environmentWarnings, givenOptions } from './sources.ts';
 
 t.test('an error in the configuration file names file, line and key', async (t) => {
@@ -30,6 +30,13 @@ t.test('a variable is traced to the environment file only if that set it', async
   t.throws(load('B'), { message: /^BALSA_NODE_NAME: "B" is not/ });
   t.match(environmentWarnings({ BALSA_TLS_SAN: 'a# b' }, file), [`${file}:3: BALSA_TLS_SAN: the text after #`]);
   t.strictSame(environmentWarnings({ BALSA_OIDC_USERNAME_PREFIX: 'issuer#' }, file), []);
+});
+
+t.test('the join port is refused wherever it is set', async (t) => {
+  const config = join(t.testdir({ 'balsad.yaml': 'joinPort: 7441\n' }), 'balsad.yaml');
+  t.throws(() => configFromArguments(['--join-port=7441']), { message: /^--join-port: this option is gone/ });
+  t.throws(() => loadConfig({}, { BALSA_JOIN_PORT: '7441' }), { message: /^BALSA_JOIN_PORT: this option is gone/ });
+  t.throws(() => loadConfig({ config }, {}), { message: /:1: joinPort: this option is gone/ });
 });
 
 t.test('lines that systemd skips are reported', async (t) => {

@@ -14,7 +14,10 @@ import { ConfigError } from './parse.ts';
 
 const spelling = (key: string): string => key.toLowerCase().replace(/^balsa_|[-_]/g, '');
 
+const noJoinPort = "this option is gone, because nodes join at the API's port: remove it";
+
 function unknownKey(key: string): string {
+  if (key === 'joinPort') return `joinPort: ${noJoinPort}`;
   const meant = optionRows.find(({ name }) => spelling(name) === spelling(key));
   const advice = meant === undefined ? k3sAdvice(kebab(key)) : `: write ${meant.name}`;
   const hint = k3sFlags.has(key.replace(/\+$/, '')) ? "\nhint: give k3s's config.yaml with --k3s-config" : '';
@@ -68,6 +71,9 @@ export function givenOptions(
     const value = environment[variable];
     return value === undefined ? undefined : { value, source: sourceOfVariable(variable, value, environmentFile) };
   };
+  const joinPort = flagOrVariable('joinPort');
+  if (joinPort !== undefined) throw new ConfigError(`${joinPort.source}: ${noJoinPort}`);
+
   const file = flagOrVariable('config');
   const given = new Map(file === undefined ? [] : readConfigFile(file));
   for (const { name } of optionRows) {

@@ -189,7 +189,7 @@ function controlHandlers(options: ControlServerOptions): Handlers<ControlService
       collectKeptLogs(caller, request, { client: removalOf(options).client, access: options.access }),
     ),
     createToken: unary(async (caller, { role, ttlSeconds, description }) => {
-      refuseOnTestCluster(store, 'join port');
+      refuseOnTestCluster(store, 'join API');
       if (role === 'server') requireHiddenFromEtcd(options);
       const made = await createToken(caller, { role, ttlSeconds: Number(ttlSeconds), description });
       // Servers reach each other at their own addresses only.

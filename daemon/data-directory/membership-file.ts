@@ -24,7 +24,7 @@ export interface Membership {
   readonly apiAddress?: string;
   /** The server's `--disable` at the join; this node's own replaces it. */
   readonly disable?: readonly string[];
-  /** Where servers take joins and renewals; 6441 when absent. */
+  /** Releases up to 0.6.0 have written it. It stays in the file, because the checksum covers it. */
   readonly joinPort?: number;
   /** On a server, its identity as a member of the store. IDs are decimal. */
   readonly store?: {

@@ -15,7 +15,7 @@ import type { Stoppable } from '../lib/components/component.ts';
 import { httpsUrl } from '../lib/host-port.ts';
 import { openAgentPki } from '../membership/join/agent-pki.ts';
 import { learnDualStackRanges } from '../membership/join/dual-stack.ts';
-import { parseJoinAddress } from '../membership/join/join-address.ts';
+import { type JoinAddress, parseJoinAddress } from '../membership/join/join-address.ts';
 import { startLocalApi } from '../membership/join/local-api.ts';
 import { type MembershipCheck, startMembershipCheck } from '../membership/join/membership-check.ts';
 import { ServerChoice } from '../membership/join/server-choice.ts';
@@ -98,14 +98,7 @@ export function recorded(access: AgentAccess, recorder: Recorder | undefined): A
 
 export type AgentPki = Awaited<ReturnType<typeof openAgentPki>>;
 
-/** How a node without a server finds the join port. */
-function joinTarget({ config, membership }: NodeContext): {
-  joinPort: number | undefined;
-  join: ReturnType<typeof parseJoinAddress> | undefined;
-} {
-  if (membership === undefined) throw new Error('an agent needs a cluster: balsad join <server> --token <token>');
-  return { joinPort: membership.joinPort, join: config.join === '' ? undefined : parseJoinAddress(config.join) };
-}
+const joinOf = ({ join }: Config): JoinAddress | undefined => (join === '' ? undefined : parseJoinAddress(join));
 
 export function openAgentCertificates(_: unknown, context: NodeContext): Promise<AgentPki> {
   const {
@@ -119,7 +112,7 @@ export function openAgentCertificates(_: unknown, context: NodeContext): Promise
     nodeName,
     nodeIp,
     servers,
-    ...joinTarget(context),
+    join: joinOf(context.config),
     ...startup,
     logger: log('client'),
   });
@@ -138,7 +131,7 @@ export function checkAgentMembership(
     pair: pki.pairs.kubelet,
     ca: () => pki.ca,
     servers: async () => servers,
-    ...joinTarget(context),
+    join: joinOf(context.config),
     onServers(apiServers) {
       replaceServers(servers, apiServers);
       changeMembership(dataDir, { apiServers });

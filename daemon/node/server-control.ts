@@ -162,8 +162,8 @@ export function startEarlyControl(
       return { ...reply, judgement: JSON.stringify(judgement) };
     },
     secretsKeys: needs['secrets-encryption'],
-    joinAddress: `${config.nodeIp}:${config.joinPort}`,
-    externalJoinAddress: externalIp && `${externalIp}:${config.joinPort}`,
+    joinAddress: `${config.nodeIp}:${config.apiPort}`,
+    externalJoinAddress: externalIp && `${externalIp}:${config.apiPort}`,
     version,
     logger: log('control'),
   });
@@ -203,12 +203,11 @@ export async function startJoin(
   const client = needs.api.clientFor(administrator);
   const { hasProviderConfig, set } = needs['secrets-encryption'];
   const isReadableInEtcd = isExternal(needs.store.running) && !hasProviderConfig && set.active === '';
-  // Before the port opens: a waiting node takes a refusal as final.
+  // Before the first join: a waiting node takes a refusal as final.
   const problem = await storeJoinSecrets({ files: config, client, isReadableInEtcd, logger });
   const server = await startJoinServer({
     recordCall: needs.api.recordCall,
     storedSettings: () => settings.remembered.values,
-    listen: { host: config.bindAddress, port: config.joinPort },
     config,
     pki: needs.certificates.pki,
     removedNodes: needs.certificates.removedNodes,

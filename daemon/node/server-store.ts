@@ -197,7 +197,6 @@ export function checkServerMembership(
         .filter(({ id }) => id !== running.memberId)
         .flatMap(({ peerUrls }) => peerUrls.slice(0, 1))
         .map((url) => httpsUrl(hostOf(url), config.apiPort)),
-    joinPort: config.joinPort,
     clusterId: running.clusterId,
     onRemoved: (why) => endRemoved(config.dataDir, why),
     onRanges: (ranges) => learnDualStackRanges(config.dataDir, ranges, logger),

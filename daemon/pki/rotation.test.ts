@@ -82,8 +82,8 @@ t.test(
     const certificates = await signCertificates(pki.cas.ca, { name: 'n2', ip: '10.9.8.2' }, made, 1);
     const dataDir = join(directory, 'agent');
     writeCertificates(join(dataDir, 'pki'), made, { settings: undefined, ca: old, certificates });
-    const servers = ['https://127.0.0.1:1'];
-    const agent = await openAgentPki({ dataDir, nodeName: 'n2', servers, joinPort: joins.port, logger });
+    const servers = [`https://127.0.0.1:${joins.port}`];
+    const agent = await openAgentPki({ dataDir, nodeName: 'n2', servers, logger });
     t.teardown(() => agent.stop());
     const believes = (pem: string, leaf: string): boolean =>
       certificatesOf(pem).some((authority) => new X509Certificate(leaf).verify(authority.publicKey));

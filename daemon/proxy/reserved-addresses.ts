@@ -65,7 +65,6 @@ export function reservedBy(config: Config, nodeIps: readonly string[]): Reserved
       config.storeClientPort,
       config.storePeerPort,
       config.controlPort,
-      config.joinPort,
     ),
     addresses: [nodeIps, config.nodeExternalIp, config.apiAddress ?? []].flat(),
   };

@@ -540,7 +540,7 @@ const optionRows: readonly Row[] = [
   options('test/harness/test-node.ts', 'dataDir nodeIp nodeName runDir'),
   options(
     integration('daemon/options'),
-    `tlsSan apiPort kubeletPort storeClientPort storePeerPort controlPort joinPort apiRelayPort proxyHealthPort ingressMetricsPort
+    `tlsSan apiPort kubeletPort storeClientPort storePeerPort controlPort apiRelayPort proxyHealthPort ingressMetricsPort
     podCidr serviceCidr nodeIpv6 nodeCidrMaskSize nodePortRange clusterDomain clusterDns cniBinDir maxPods offlineStart podLogsDir
     allowedUnsafeSysctls maxRequestsInflight maxMutatingRequestsInflight shutdownDelayDuration auditPolicyFile auditLogPath
     anonymousAuth tokenAuthFile oidcIssuerUrl oidcClientId oidcCaFile oidcUsernameClaim oidcUsernamePrefix oidcGroupsClaim

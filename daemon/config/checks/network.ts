@@ -30,7 +30,6 @@ export const listeners: readonly Listener[] = [
   { option: 'storeClientPort', role: 'server', when: embedsStore },
   { option: 'storePeerPort', role: 'server', when: embedsStore },
   { option: 'controlPort', role: 'server' },
-  { option: 'joinPort', role: 'server' },
   { option: 'kubeletPort', role: 'agent' },
   { option: 'apiRelayPort', role: 'agent', isOptional: true },
   { option: 'proxyHealthPort', role: 'agent', isOptional: true, when: (config) => !isDisabled(config, 'proxy') },

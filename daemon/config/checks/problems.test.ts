@@ -94,7 +94,7 @@ t.test('values that work have none', async (t) => {
     '--eviction-soft=nodefs.available<20% --eviction-soft-grace-period=nodefs.available=1m',
     '--join=server --control-port=10250 --request-timeout=0s',
     `--role=server --kubelet-port=6443 --resolv-conf=${none}`,
-    '--store-endpoints=http://127.0.0.1:2379 --join-port=2380',
+    '--store-endpoints=http://127.0.0.1:2379 --control-port=2380',
     '--ingress-http-port=0 --ingress-https-port=0 --api-relay-port=0',
     '--disable=network,dns --pod-cidr=10.0.0.0/8 --cluster-dns=169.254.20.10',
     '--tls-san=*.api.test,fd00::1,API.test --allowed-unsafe-sysctls=net.*,kernel.msgmax',

@@ -7,7 +7,7 @@ export const listenerOptions = {
       scope: 'node',
       kind: 'ip',
       fallback: '0.0.0.0',
-      help: 'address that the API, store, control API, join API, kubelet and proxy health check listen on',
+      help: 'address that the API, store, control API, kubelet and proxy health check listen on',
     },
     { name: 'apiPort', scope: 'node', kind: 'port', fallback: 6443, help: 'port of the Kubernetes API' },
     { name: 'kubeletPort', scope: 'node', kind: 'port', fallback: 10250, help: 'port of the kubelet API' },
@@ -25,13 +25,6 @@ export const listenerOptions = {
       kind: 'port',
       fallback: 6440,
       help: 'port of the control API, which balsactl uses',
-    },
-    {
-      name: 'joinPort',
-      scope: 'node',
-      kind: 'port',
-      fallback: 6441,
-      help: 'port of the join API, where nodes join and renew certificates',
     },
     {
       name: 'apiRelayPort',

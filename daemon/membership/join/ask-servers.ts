@@ -9,7 +9,6 @@ import { caHash } from './token.ts';
 export interface KnownServers {
   /** URLs of the servers' Kubernetes API, as they are now. */
   readonly servers: readonly string[];
-  readonly joinPort: number | undefined;
   /** The address from `--join`, which may be a server's new address. */
   readonly join?: JoinAddress | undefined;
 }
@@ -28,8 +27,8 @@ export class UnknownCaError extends Error {
 }
 
 /** The join API of each server. A `--join` that is none of them comes first: it is newer than the list, or else costs a timeout. */
-function joinAddresses({ servers, joinPort, join }: KnownServers): JoinAddress[] {
-  const known = servers.map((server) => joinAddressOf(server, joinPort));
+function joinAddresses({ servers, join }: KnownServers): JoinAddress[] {
+  const known = servers.map(joinAddressOf);
   return join === undefined || known.some((address) => apiUrlOf(address) === apiUrlOf(join)) ? known : [join, ...known];
 }
 

@@ -108,7 +108,6 @@ async function joinAsAgent(config: Config, call: Caller, admission: Admission, l
     settings: readSettings(reply.settings),
     apiServers,
     disable: reply.settings.disabledParts,
-    joinPort: address.port,
   };
 }
 
@@ -195,7 +194,7 @@ async function enrolWhenAvailable(
     async onRetry(error) {
       signal?.throwIfAborted();
       if (!(error instanceof JoinError && error.isUnavailable)) throw error;
-      const status = `waiting for the join port of ${config.join}: ${await explainJoinFailure(config, error)}`;
+      const status = `waiting for the server ${config.join}: ${await explainJoinFailure(config, error)}`;
       logger.warn(status);
       onWaiting?.(status);
     },

@@ -9,7 +9,8 @@ import type { Renewals } from '../../transport/tls/renewals.ts';
 import type { NatAddressOf, NodeAddresses } from './node-addresses.ts';
 
 export interface JoinServerOptions {
-  readonly listen: { readonly host: string; readonly port: number };
+  /** Without it, the server has only the connections that `accept` is handed. */
+  readonly listen?: { readonly host: string; readonly port: number };
   readonly config: Config;
   /** The cluster's settings that every node keeps. */
   readonly storedSettings?: () => object;

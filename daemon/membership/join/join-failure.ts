@@ -5,7 +5,7 @@ import { hostPort } from '../../lib/host-port.ts';
 import { serverNameFor } from '../../lib/tls-server-names.ts';
 import { type FaultKind, faultRemedies, findConnectionFault } from '../../transport/connection-fault.ts';
 import { controlServerName } from '../../transport/grpc/channel-options.ts';
-import { defaultJoinPort, parseJoinAddress } from './join-address.ts';
+import { parseJoinAddress } from './join-address.ts';
 import { JoinError } from './join-call.ts';
 
 /** The join itself has had its full timeout. */
@@ -14,21 +14,19 @@ const probeTimeoutMs = 5000;
 const remedies: Readonly<Record<FaultKind, string>> = {
   ...faultRemedies,
   'not-tls': 'correct the address or the port. A load balancer must pass TLS through, to a server that has started',
-  'other-name': `give the address of a Balsa server's API. One of 0.3.0 or earlier needs its --join-port open (default ${defaultJoinPort})`,
+  'other-name': "give the address and the port of a Balsa server's API",
   refused: 'balsad is stopped or still starting there, that host is an agent, or its API has another port',
 };
 
 /** Returns the server's words if it has answered, and otherwise the cause that a probe finds, with the way out. */
 export async function explainJoinFailure({ join }: Config, error: unknown): Promise<string> {
   if (!(error instanceof JoinError && error.isUnavailable)) return errorMessage(error);
-  const { host, port: joinPort, apiPort = joinPort } = parseJoinAddress(join);
-  const target = { host, name: controlServerName, servername: serverNameFor('join') };
-  const ports = [...new Set([apiPort, joinPort])];
-  const faults = await Promise.all(ports.map((port) => findConnectionFault({ ...target, port }, probeTimeoutMs)));
-  const [fault] = faults;
-  if (fault === undefined || faults.includes(undefined)) return error.message;
+  const { host, port } = parseJoinAddress(join);
+  const target = { host, port, name: controlServerName, servername: serverNameFor('join') };
+  const fault = await findConnectionFault(target, probeTimeoutMs);
+  if (fault === undefined) return error.message;
   const cause = fault.kind === 'other-name' ? 'that port takes no joins' : fault.cause;
-  return `${hostPort(host, apiPort)} cannot be reached: ${cause}; ${remedies[fault.kind]}`;
+  return `${hostPort(host, port)} cannot be reached: ${cause}; ${remedies[fault.kind]}`;
 }
 
 /** A line that says where the address and the token were set, unless on the command line. */

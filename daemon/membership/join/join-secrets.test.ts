@@ -121,7 +121,7 @@ t.test('a node waits for its server, until it is stopped', async (t) => {
     name: 'AbortError',
   });
   const onWaiting = (status: string) => {
-    t.match(status, /^waiting for the join port of 127/);
+    t.match(status, /^waiting for the server 127/);
     isUp = true;
   };
   t.match(await joinAt(port, asAgent(ofAgents), { onWaiting }), { role: ['agent'] });
@@ -159,8 +159,8 @@ t.test("a joining server believes neither the agents' secret nor its own proof",
     await t.rejects(joinAt(mock.address.port, [...asServer(ofServers), ...asAgent(ofAgents)]), /did not prove/);
 });
 
-const askAt = (joinPort: number, ca: string) =>
-  askServers({ servers: [`https://${host}:${joinPort}`], joinPort }, ca, (call) =>
+const askAt = (port: number, ca: string) =>
+  askServers({ servers: [`https://${host}:${port}`] }, ca, (call) =>
     call(JoinService.checkReplaced, { clusterId: 7n }),
   );
 

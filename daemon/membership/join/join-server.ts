@@ -163,6 +163,5 @@ export async function startJoinServer(
     statusOf: (error) => statusOfFailure(context, error),
     logger,
   });
-  logger.info({ port: address.port }, 'join server listening');
   return { port: address.port, accept, stop };
 }

@@ -12,7 +12,7 @@ import { configmaps, endpointslices, nodes, secrets } from '../../apimachinery/t
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { configFromArguments } from '../../config/config.ts';
-import { withMembership } from '../../data-directory/membership-file.ts';
+import { readMembership, withMembership, writeMembership } from '../../data-directory/membership-file.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { version } from '../../lib/version.ts';
@@ -27,7 +27,6 @@ import { clockProblem } from './admit-node.ts';
 import { openAgentPki } from './agent-pki.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
-import { parseJoinAddress } from './join-address.ts';
 import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { startJoinServer } from './join-server.ts';
@@ -168,6 +167,9 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     if (file.isFile()) t.equal(statSync(join(file.parentPath, file.name)).mode & 0o777, 0o600, file.name);
   t.notOk(readdirSync(join(dataDir, 'pki')).includes('ca.key'), 'the authority’s key stays with the servers');
   t.same(await joinedCluster(configFromArguments(named), logger), joined, 'a restart needs no token');
+  writeMembership(dataDir, { ...joined, joinPort: 6441 });
+  t.strictSame(readMembership(dataDir), { ...joined, joinPort: 6441 }, 'a file that names the join port opens');
+  writeMembership(dataDir, joined);
   const roleWarnings: string[] = [];
   const recording = Object.assign(createLogger('test', 'silent'), { warn: (line: string) => roleWarnings.push(line) });
   for (const flags of [[], ['--join=n1'], ['--join=n1', '--role=server,agent']])
@@ -182,8 +184,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   const agent = await openAgentPki({
     dataDir,
     nodeName: 'n2',
-    servers: ['https://127.0.0.1:1'],
-    joinPort: server.port,
+    servers: [`https://127.0.0.1:${server.port}`],
     logger,
   });
   const { kubelet, 'kube-proxy': proxy } = agent.pairs;
@@ -213,8 +214,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     checkMembership = startMembershipCheck({
       pair: kubelet,
       ca: () => agent.ca,
-      servers: async () => ['https://127.0.0.1:1'],
-      joinPort: server.port,
+      servers: async () => [`https://127.0.0.1:${server.port}`],
       everyMs: 10,
       onRanges: () => answers++,
       onSettings: (values) => Object.assign(settings, values),
@@ -292,7 +292,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
 
   const stolen = attempt('n6', '10.9.8.16', token);
   await stolen.join();
-  const target = { servers: ['https://127.0.0.1:1'], joinPort: server.port };
+  const target = { servers: [`https://127.0.0.1:${server.port}`] };
   const renewing = await openAgentPki({ dataDir: stolen.dataDir, nodeName: 'n6', ...target, logger });
   t.teardown(() => renewing.stop());
   await informers.stop();
@@ -342,9 +342,6 @@ t.test('a node is told when its clock is wrong', async (t) => {
   t.match(told(301), /clock is 5m1s ahead of this server's/);
 });
 
-t.test("the API's URL leads to both ports, and a token of k3s is named", async (t) => {
-  t.same(parseJoinAddress('https://[fd00::1]:6443/'), { host: 'fd00::1', port: 6441, apiPort: 6443 });
-  t.same(parseJoinAddress('server:7441'), { host: 'server', port: 7441 });
-  t.throws(() => parseJoinAddress('http://server'), /is not <host>/);
+t.test('a token of k3s is named', async (t) => {
   t.throws(() => parseToken('K10::server:password'), /a token of k3s/);
 });

@@ -17,7 +17,6 @@ export interface MembershipCheckOptions {
   readonly ca: () => string;
   /** Addresses of the Kubernetes API of other nodes, as they are now. */
   readonly servers: () => Promise<readonly string[]>;
-  readonly joinPort: number | undefined;
   /** The address from `--join`. It is asked at the start, and whenever no known server answers. */
   readonly join?: JoinAddress | undefined;
   /** Told the addresses of the Kubernetes API when the server that answered is at none of the known ones. */
@@ -78,7 +77,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): Membershi
   };
   const askAnyOf = async (servers: readonly string[]): Promise<void> => {
     const request = { certificate: pair.cert, signature: proveHolder(pair.cert, pair.key), clusterId };
-    const known = { servers, joinPort: options.joinPort, join: wasAnswered ? undefined : options.join };
+    const known = { servers, join: wasAnswered ? undefined : options.join };
     wasAnswered = false;
     const { removed, reason, settings } = await askServers(
       known,
@@ -101,8 +100,7 @@ export function startMembershipCheck(options: MembershipCheckOptions): Membershi
   const askAsServer = (server: string): Promise<void> =>
     askAnyOf([server]).catch(async (error: unknown) => {
       if (!isLockedOut(error)) throw error;
-      const address = joinAddressOf(server, options.joinPort);
-      const reason = await askIfReplaced(address, options.ca(), clusterId).catch((err: unknown) => {
+      const reason = await askIfReplaced(joinAddressOf(server), options.ca(), clusterId).catch((err: unknown) => {
         logger.debug({ err, server }, 'that server does not prove that it has replaced this store');
         throw error;
       });

@@ -58,10 +58,10 @@ function anyAnswers(servers: readonly string[], ca: string): Promise<boolean> {
   const probes = servers.map(async (server) => {
     const { host, port } = originOf(new URL(server));
     const socket = await dialTls({ host, port, ca, ...balancedTls(server) }, probeTimeoutMs);
-    // A join port's certificate has the server's address too.
-    const isJoinPort = commonNameOf(socket.getPeerCertificate().subject) === controlServerName;
+    // The control port's certificate has the server's address too.
+    const isControlPort = commonNameOf(socket.getPeerCertificate().subject) === controlServerName;
     socket.destroySoon();
-    if (isJoinPort) throw new Error(`${server} is not the API`);
+    if (isControlPort) throw new Error(`${server} is not the API`);
   });
   return Promise.any(probes).then(
     () => true,

@@ -103,8 +103,7 @@ const openCertificates = (n: number) =>
   openAgentPki({
     dataDir: join(root, `n${n}`),
     nodeName: `n${n}`,
-    servers: ['https://127.0.0.1:1'],
-    joinPort: server.port,
+    servers: [`https://127.0.0.1:${server.port}`],
     logger,
   });
 

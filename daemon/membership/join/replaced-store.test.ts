@@ -46,8 +46,7 @@ async function check(asking, asked, clusterId = oldId, formerId = oldId): Promis
   const membership = startMembershipCheck({
     pair: asking.pki.leaves.kubelet,
     ca: () => asking.pki.cas.ca.cert,
-    servers: async () => ['https://127.0.0.1:1'],
-    joinPort: server.port,
+    servers: async () => [`https://127.0.0.1:${server.port}`],
     clusterId,
     onRemoved: (why) => {
       reason = why;

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
@@ -80,8 +81,9 @@ export interface PlainResponse extends Writable {
 export type PlainHandler = (request: PlainRequest, response: PlainResponse) => void;
 
 export interface GrpcServerOptions {
-  readonly host: string;
-  readonly port: number;
+  readonly host?: string;
+  /** Without a port or a socket the server does not listen, and has only the connections that `accept` is handed. */
+  readonly port?: number;
   /** Listens on this Unix socket instead of the host and port. */
   readonly socketPath?: string;
   /** Undefined: connections are in the clear. */
@@ -139,7 +141,7 @@ const okTrailers = encodeHeaders({ 'grpc-status': '0' });
  * frame. Resolves when it listens; rejects when the address is taken.
  */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
-  const { tls, host, port, maxStreams = 10_000, idleTimeoutMs, methodsAuthenticate, logger } = options;
+  const { tls, host = '', port, socketPath, maxStreams = 10_000, idleTimeoutMs, methodsAuthenticate, logger } = options;
   const connections = new Set<{ readonly socket: Socket; close(): void; drain(): void }>();
   const plainServer = guardListeners(
     logger,
@@ -188,18 +190,15 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
         );
   const destroySockets = trackSockets(server);
   server.on('tlsClientError', (error) => logger.debug({ err: error }, 'a client connection failed'));
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(options.socketPath === undefined ? { port, host } : { path: options.socketPath }, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
+  if (port !== undefined || socketPath !== undefined)
+    await once(server.listen(socketPath === undefined ? { port, host } : { path: socketPath }), 'listening');
+  let isStopped = false;
   server.on('error', (error) => logger.error({ err: error }, 'the listener failed'));
   return {
-    address: { host, port: (server.address() as AddressInfo).port },
-    accept: (socket) => void (server.listening ? server.emit('connection', socket) : socket.destroy()),
+    address: { host, port: (server.address() as AddressInfo | null)?.port ?? 0 },
+    accept: (socket) => void (isStopped ? socket.destroy() : server.emit('connection', socket)),
     async stop() {
+      isStopped = true;
       const closed = new Promise((resolve) => server.close(resolve));
       if (methodsAuthenticate) {
         // The call that has caused the stop, such as an upgrade's, still gets its reply.

@@ -45,7 +45,7 @@ func (client *agentClient) connected() *connection {
 	}
 	for range cluster.Servers {
 		client.server = client.choice.server()
-		if client.open, _ = connect(cluster.Servers[client.server].api(), client.certificates, traffic.ConnectTimeoutMs.duration(), nil); client.open != nil {
+		if client.open, _ = connect(cluster.Servers[client.server].api(), "", client.certificates, traffic.ConnectTimeoutMs.duration(), nil); client.open != nil {
 			client.open.pingEvery(client.pingInterval)
 			break
 		}

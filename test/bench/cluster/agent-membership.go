@@ -69,7 +69,7 @@ func (a *agent) followServers(choice *serverChoice) {
 func keepTunnel(server int, certificates []tls.Certificate, choice *serverChoice) {
 	onStatus := func(text []byte) { choice.learn(server, decode[*serverStatus](text)) }
 	for failed := 0; ; failed++ {
-		if tunnel, err := connect(cluster.Servers[server].api(), certificates, 5*time.Second, onStatus); err == nil {
+		if tunnel, err := connect(cluster.Servers[server].api(), "", certificates, 5*time.Second, onStatus); err == nil {
 			tunnel.pingEvery(traffic.TunnelPingMs.duration())
 			<-tunnel.closed
 			failed = 0
@@ -85,7 +85,7 @@ func readinessCheck(server serverProcess, certificates []tls.Certificate) func()
 	var socket net.Conn
 	return func() {
 		if socket == nil {
-			dialed, err := dialTLS(server.api(), []string{"http/1.1"}, certificates, timeout)
+			dialed, err := dialTLS(server.api(), "", []string{"http/1.1"}, certificates, timeout)
 			if err != nil {
 				return
 			}
@@ -117,7 +117,7 @@ func membershipCheck(message string) func() {
 	return func() {
 		for i, server := range cluster.Servers {
 			if connections[i] == nil || !connections[i].isOpen() {
-				if connections[i], _ = connect(server.Host+":6441", nil, 30*time.Second, nil); connections[i] == nil {
+				if connections[i], _ = connect(server.api(), "join.balsa.invalid", nil, 30*time.Second, nil); connections[i] == nil {
 					continue
 				}
 			}

@@ -59,18 +59,18 @@ type stream struct {
 	ended      chan struct{}
 }
 
-func dialTLS(address string, alpns []string, certificates []tls.Certificate, timeout time.Duration) (net.Conn, error) {
-	config := &tls.Config{InsecureSkipVerify: true, Certificates: certificates, NextProtos: alpns}
+func dialTLS(address, serverName string, alpns []string, certificates []tls.Certificate, timeout time.Duration) (net.Conn, error) {
+	config := &tls.Config{InsecureSkipVerify: true, ServerName: serverName, Certificates: certificates, NextProtos: alpns}
 	return tls.DialWithDialer(&net.Dialer{Timeout: timeout, KeepAlive: cmp.Or(traffic.KeepAliveMs.duration(), -1)}, "tcp", address, config)
 }
 
 // connect opens a tunnel if onStatus is set, which then gets the body of each request from the server.
-func connect(address string, certificates []tls.Certificate, timeout time.Duration, onStatus func([]byte)) (*connection, error) {
+func connect(address, serverName string, certificates []tls.Certificate, timeout time.Duration, onStatus func([]byte)) (*connection, error) {
 	alpns := []string{"h2"}
 	if onStatus != nil {
 		alpns = tunnelAlpns
 	}
-	socket, err := dialTLS(address, alpns, certificates, timeout)
+	socket, err := dialTLS(address, serverName, alpns, certificates, timeout)
 	if err != nil {
 		return nil, err
 	}

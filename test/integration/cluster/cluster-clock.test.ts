@@ -126,12 +126,12 @@ const agentIsHeardOf = (): Promise<unknown> =>
   });
 
 /** What a TLS port shows, to someone who may have no certificate. */
-async function shownAt(node: TestNode, port: number): Promise<X509Certificate> {
+async function shownAt(node: TestNode, port: number, name = 'localhost'): Promise<X509Certificate> {
   const address = `${node.namespace.address}:${port}`;
   const shown = await first.namespace.exec([
     'sh',
     '-c',
-    `openssl s_client -connect ${address} -tls1_3 -no-CAfile || true`,
+    `openssl s_client -connect ${address} -servername ${name} -tls1_3 -no-CAfile || true`,
   ]);
   return new X509Certificate(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----/.exec(shown)?.[0] ?? '');
 }
@@ -139,7 +139,7 @@ async function shownAt(node: TestNode, port: number): Promise<X509Certificate> {
 const ports = [
   ['API', first, 6443],
   ['control API', second, 6440],
-  ['join API', second, 6441],
+  ['join API', second, 6443, 'join.balsa.invalid'],
   ...(onEtcd
     ? []
     : [
@@ -154,8 +154,8 @@ const ports = [
 async function daysLeft(): Promise<number> {
   const now = clock.now().getTime();
   const left = await Promise.all(
-    ports.map(async ([, node, port]) => {
-      const { validFrom, validTo } = await shownAt(node, port);
+    ports.map(async ([, node, port, name]) => {
+      const { validFrom, validTo } = await shownAt(node, port, name);
       return Math.min(Date.parse(validTo) - now, Date.parse(validFrom) <= now ? Number.POSITIVE_INFINITY : -1);
     }),
   );

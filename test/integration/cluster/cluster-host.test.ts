@@ -50,7 +50,7 @@ t.test('TLS versions', async (t) => {
   t.equal(await get(10250, '/pods', ...tls12), '200 1.1');
   for (const port of [6443, 10250])
     await t.rejects(get(port, '/healthz', ...tls12, '--ciphers', 'ECDHE-ECDSA-AES128-SHA256'), /handshake failure/);
-  for (const port of [...(onEtcd ? [] : [2379, 2380]), 6440, 6441])
+  for (const port of [...(onEtcd ? [] : [2379, 2380]), 6440])
     await t.rejects(get(port, '/', ...tls12), /protocol version/);
 
   await node.stop();

@@ -59,8 +59,8 @@ const through = (server: TestNode, ...args: string[]) =>
 
 await t.test('servers and an agent join through the load balancer', async (t) => {
   const fromAgent = `ip saddr ${agent.namespace.address}`;
-  await firewall(balancer, `${fromAgent} tcp dport != 7443 drop`, 'tcp dport { 6440, 6441 } drop');
-  for (const { namespace } of servers) await firewall(namespace, `${fromAgent} drop`, 'tcp dport { 6440, 6441 } drop');
+  await firewall(balancer, `${fromAgent} tcp dport != 7443 drop`, 'tcp dport 6440 drop');
+  for (const { namespace } of servers) await firewall(namespace, `${fromAgent} drop`, 'tcp dport 6440 drop');
   await balancer.exec(['haproxy', '-D', '-f', write('haproxy.cfg', haproxyConfig)]);
   const secret = `--server-token-file=${write('secret', randomBytes(32).toString('hex'))}`;
   for (const server of servers) server.configure('--role=server', secret);

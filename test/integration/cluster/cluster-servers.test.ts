@@ -217,10 +217,14 @@ const podOnAgent = (): Promise<string> =>
   first.kubectl(['get', 'pods', '-l', 'app=after', '-o', 'jsonpath={.items[0].metadata.name}']);
 
 /** What a TLS port shows, to someone who may have no certificate. */
-const shownAt = async (node: TestNode, port: number): Promise<X509Certificate> => {
+const shownAt = async (node: TestNode, port: number, name = 'localhost'): Promise<X509Certificate> => {
   const address = `${node.namespace.address}:${port}`;
   // It fails where a certificate is demanded, but has seen the port's by then.
-  const shown = await first.namespace.exec(['sh', '-c', `openssl s_client -connect ${address} -tls1_3 || true`]);
+  const shown = await first.namespace.exec([
+    'sh',
+    '-c',
+    `openssl s_client -connect ${address} -servername ${name} -tls1_3 || true`,
+  ]);
   return new X509Certificate(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----/.exec(shown)?.[0] ?? '');
 };
 
@@ -260,20 +264,20 @@ await t.test('after the first certificates have expired all goes on, with new on
     api: [first, 6443],
     kubelet: [agent, 10250],
     control: [second, 6440],
-    join: [third, 6441],
+    join: [third, 6443, 'join.balsa.invalid'],
     ...(onEtcd ? {} : { peer: [third, 2380] }),
   } as const;
-  const shown = await Promise.all(Object.values(ports).map(([node, port]) => shownAt(node, port)));
+  const shown = await Promise.all(Object.values(ports).map((target) => shownAt(...target)));
   const expired = Math.max(...shown.map(({ validTo }) => Date.parse(validTo)));
   await t.test(
     'meanwhile the agent moves to the follower that it prefers, when that comes back',
     movesToReturnedFollower,
   );
   await eventually('their end', async () => Date.now() > expired, 120_000);
-  for (const [name, [node, port]] of Object.entries(ports))
+  for (const [name, target] of Object.entries(ports))
     await eventually(
       `${name} shows a good one`,
-      async () => Date.parse((await shownAt(node, port)).validTo) > Date.now(),
+      async () => Date.parse((await shownAt(...target)).validTo) > Date.now(),
     );
   await eventually('the agent writes to the API', async () => {
     const path = 'jsonpath={.spec.renewTime}';

@@ -27,7 +27,7 @@ for (const round of [1, 2])
 
 await t.test('every port probes a silent client within minutes', async (t) => {
   const minutes = await minutesUntilProbed(cluster, cluster.server);
-  for (const port of [6443, 6440, 6441, 2379, 2380, 10250, 10256]) t.ok(minutes.has(port), `port ${port} is tried`);
+  for (const port of [6443, 6440, 2379, 2380, 10250, 10256]) t.ok(minutes.has(port), `port ${port} is tried`);
   t.same(
     [...minutes].filter(([, found]) => found > 2),
     [],

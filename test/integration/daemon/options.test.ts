@@ -59,7 +59,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
     '--store-client-port=7003',
     '--store-peer-port=7004',
     '--control-port=7005',
-    '--join-port=7006',
     '--api-relay-port=7007',
     '--proxy-health-port=7008',
     '--ingress-metrics-port=7009',

@@ -1,4 +1,4 @@
-// Who may call each method of the control and join ports. credentials.test.ts tries every credential on every row,
+// Who may call each method of the control and join APIs. credentials.test.ts tries every credential on every row,
 // and fails for a method in proto/balsa/control/ or proto/balsa/join/ that has no row.
 
 import { version } from '../../../daemon/lib/version.ts';

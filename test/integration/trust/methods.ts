@@ -1,6 +1,8 @@
 import { readdirSync } from 'node:fs';
+import { checkServerIdentity } from 'node:tls';
 import { Client, credentials, Metadata, type MethodDefinition, type ServiceError, status } from '@grpc/grpc-js';
-import { controlChannel } from '../../../daemon/transport/grpc/channel-options.ts';
+import { defaultApiPort, serverNameFor } from '../../../daemon/lib/tls-server-names.ts';
+import { controlChannel, controlServerName } from '../../../daemon/transport/grpc/channel-options.ts';
 import type { Credential } from './credentials.ts';
 
 export interface Method extends MethodDefinition<object, object> {
@@ -26,8 +28,8 @@ export async function methodsIn(portsByFolder: Readonly<Record<string, number>>)
 
 const controlPort = 6440;
 
-/** Every method of the control and join ports. */
-export const methods = await methodsIn({ 'balsa/control/v1': controlPort, 'balsa/join/v1': 6441 });
+/** Every method of the control and join APIs. */
+export const methods = await methodsIn({ 'balsa/control/v1': controlPort, 'balsa/join/v1': defaultApiPort });
 
 /** Open connections to the control port, since a handshake costs many times more than a call. */
 const controlClients = new Map<Credential, Client>();
@@ -48,8 +50,11 @@ export async function isAdmitted(
   const { pair, token } = credential;
   const tls = [server.ca, pair?.key, pair?.cert].map((pem) => (pem === undefined ? null : Buffer.from(pem)));
   const kept = port === controlPort ? controlClients : undefined;
+  const verify = { checkServerIdentity: (_, certificate) => checkServerIdentity(controlServerName, certificate) };
+  const route = { 'grpc.ssl_target_name_override': serverNameFor(port === controlPort ? 'control' : 'join') };
   const client =
-    kept?.get(credential) ?? new Client(`${server.host}:${port}`, credentials.createSsl(...tls), controlChannel);
+    kept?.get(credential) ??
+    new Client(`${server.host}:${port}`, credentials.createSsl(...tls, verify), { ...controlChannel, ...route });
   const metadata = new Metadata();
   if (token !== undefined) metadata.set('authorization', `Bearer ${token}`);
   const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);

@@ -28,7 +28,7 @@ async function overHttp2(path: string, body?: string): Promise<void> {
 
 const head = (method: string, path: string): string => `${method} ${path} HTTP/1.1\r\nHost: ${name}\r\n`;
 const attempts = [
-  ...[6443, 6440, 6441, 2379, 10250].map((port) => async () => {
+  ...[6443, 6440, 2379, 10250].map((port) => async () => {
     const socket = connect(port, host);
     await once(socket, 'connect');
     socket.resetAndDestroy();

@@ -1,5 +1,5 @@
 // Three servers and two agents boot with systemd and k3s's units, behind an HAProxy that passes only port 6443. The
-// servers drop the agents' packets to ports 6440 and 6441. The source has seeded edits, busy volumes on three nodes, a
+// servers drop the agents' packets to port 6440. The source has seeded edits, busy volumes on three nodes, a
 // static pod, and an image that only one agent has. Only its first server runs a control plane. The rig runs the
 // commands of the guide and of the printed plan, prints the downtime, goes back once, and uninstalls k3s.
 //

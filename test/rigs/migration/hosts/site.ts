@@ -100,7 +100,7 @@ export async function bootSite(scope: Scope, nodes: readonly NodeFiles[], given:
     await host.sh(fakeKernelFiles);
     if (node.role === 'agent')
       for (const server of hosts.filter(({ role }) => role === 'server'))
-        await server.sh(`iptables -A INPUT -s ${host.address} -p tcp --dport 6440:6441 -j DROP`);
+        await server.sh(`iptables -A INPUT -s ${host.address} -p tcp --dport 6440 -j DROP`);
   }
   const variables = {
     PATH: `${stack}/bin:${kubernetes}:${etcd}:$PATH`,
