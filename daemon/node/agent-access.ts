@@ -221,11 +221,11 @@ export function startTunnels(
   const { access, addresses: nodeIps, 'agent-membership-check': membership } = needs;
   const { choice } = access;
   const tls = clientTls(access.serving);
-  const readiness = new Readiness({ choice, tls, logger });
-  onStop(() => readiness.stop());
+  const own = config.role.includes('server') ? httpsUrl(config.nodeIp, config.apiPort) : undefined;
+  const readiness = own === undefined ? undefined : new Readiness({ choice, own, tls, logger });
+  onStop(() => readiness?.stop());
   onStop(choice.onChange(() => membership?.onTold(choice.settings, choice.jitterMs())));
   onStop(() => membership?.onTold(undefined, choice.jitterMs()));
-  const own = config.role.includes('server') ? httpsUrl(config.nodeIp, config.apiPort) : undefined;
   const leasesDir = isDisabled(config, 'network') ? undefined : join(ipamDirOf(config.dataDir), networkName);
   return new AgentTunnels({
     servers: () => servers.filter((server) => server !== own),

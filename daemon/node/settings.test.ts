@@ -352,14 +352,6 @@ t.test('a server reads a setting that it has not applied, and names the cluster 
   t.equal(a.server.clusterNameIn(await a.server.storedConfig()), 'home');
 });
 
-t.test('a format of notifications is refused while a server does not know it', async (t) => {
-  const { start } = createCluster(t, 'b');
-  const a = await start('a');
-  await t.rejects(a.set('notify-format', 'discord'), /the server b does not know discord/);
-  await start('b');
-  await a.set('notify-format', 'discord');
-});
-
 t.test('+= and -= edit the stored list, or the default', async (t) => {
   const { start } = createCluster(t);
   const a = await start('a', '--oidc-required-claim=team=a,site=b');

@@ -35,7 +35,6 @@ export function readRememberedSettings(dataDir: string): Remembered {
   }
 }
 
-/** `json` is empty from a server of a release that stores no settings. */
 export function rememberJoinSettings(dataDir: string, json: string): void {
   const remembered: Remembered = { format: 1, values: JSON.parse(json || '{}') };
   writeStateFile(join(dataDir, rememberedSettingsName), remembered);

@@ -10,7 +10,6 @@ import type { ClusterStore } from '../external-etcd/cluster-store.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { own } from '../lib/own-keys.ts';
 import { writeSecretFile } from '../lib/replace-file.ts';
 import { pollUntil } from '../lib/retry.ts';
 import type { Startup } from '../lib/startup.ts';
@@ -175,7 +174,6 @@ export class ServerSettings {
       const record = structuredClone(stored);
       for (const [name, setting] of changes) settle(record, name, setting);
       await this.#checkEdit(stored, record, ConfigError);
-      await this.#refuseUnknownFormat(record, changes.get('notifyFormat')?.value);
       const resolved = this.#resolve(record, this.#values, ConfigError);
       refuseUnusable(resolved, [...changes.keys()]);
       trial ??= tryOut?.(resolved, [...changes.keys()]);
@@ -212,15 +210,6 @@ export class ServerSettings {
     const { config } = this.#resolve(record, this.#values, Failure);
     const conflict = await addressConflict(this.#options.running.store, config, stored, record);
     if (conflict !== undefined) throw new Failure(conflict);
-  }
-
-  /** compat(0.5.0): Such a server would send nothing, and does not start with the URL of a mail server. */
-  async #refuseUnknownFormat({ servers }: SettingsRecord, format: unknown): Promise<void> {
-    if (format !== 'discord' && format !== 'telegram' && format !== 'email') return;
-    const members = await this.#options.running.store.members();
-    const earlier = members.find(({ name }) => name !== '' && !own(servers, name)?.sendsMail);
-    if (earlier !== undefined)
-      throw new ConfigError(`--notify-format: the server ${earlier.name} does not know ${format}: upgrade it first`);
   }
 
   #report(): ServerReport {
@@ -292,11 +281,11 @@ export class ServerSettings {
       );
     this.#problems = problems;
     // The removal of a server changes no key here.
-    const awaitsUpgrade = record.unsettled.length > 0 && members.length > Object.keys(record.servers).length;
+    const awaitsReport = record.unsettled.length > 0 && members.length > Object.keys(record.servers).length;
     const watchesFiles =
       settingRows.some(({ name, reloads }) => reloads && node.own[name]) ||
       Object.keys(fileDigests(node.wanted)).length > 0;
-    if (!isStored || problems.size > 0 || awaitsUpgrade || this.#lock.isHeld) return true;
+    if (!isStored || problems.size > 0 || awaitsReport || this.#lock.isHeld) return true;
     if (watchesFiles && isDeepStrictEqual(inputs, [modRevision, members, this.#localInputs()]))
       this.#idleInputs = inputs;
     return watchesFiles;

@@ -21,9 +21,8 @@ export interface ServerRecord {
   /** The two node options that the leader needs to know. */
   readonly hasIngressPort: boolean;
   readonly isInCloud: boolean;
-  /** Set if the server binds agents' certificates to their nodes. compat(0.3.0): Absent up to 0.3.0, also after a rollback. */
+  /** compat(0.6.0): Such a server takes one without these two flags for an older release. */
   readonly bindsAgents?: true;
-  /** Set if the server can notify by e-mail, Discord and Telegram. compat(0.5.0): Absent up to 0.5.0. */
   readonly sendsMail?: true;
   /** Short digests of its files that are not stored. */
   readonly files: Fingerprints;

@@ -138,26 +138,16 @@ await t.test("a Service is reached at the node of its pod, whatever the endpoint
   t.equal((await http.get(`${inDefault}/services/https:hook:/proxy/`)).text, 'b');
 });
 
-await t.test("a server's status reaches the agents, but none that would take it for a dial", async (t) => {
-  const pair = server.clientCertificate('system:node:old', ['system:nodes']);
-  const options = { host: '127.0.0.1', port: apiPort, ca: server.ca, ALPNProtocols: ['balsa-tunnel/1'], ...pair };
-  const fail = () => t.fail('the old agent gets a request');
-  const old = serveTunnel(await dialTls(options, 60_000), { connect: fail, onStatus: fail, onClose() {} });
+await t.test("a server's status reaches the agents", async () => {
   await soon('the first status', () => a.choice.settings?.storedSettings.length === 40_000);
   told.settings = { storedSettings: 'changed' };
   await soon('the change', () => [a, b].every(({ choice }) => choice.settings?.storedSettings === 'changed'));
-  await new Promise((resolve) => old.ping(resolve));
-  t.equal(server.api.natAddressOf('old'), '127.0.0.1');
-  old.close();
 });
 
 await t.test("a load balancer's address is not taken for a node's site", async (t) => {
   const pair = server.clientCertificate('system:node:balanced', ['system:nodes']);
   const route = { host: '127.0.0.1', port: apiPort, servername: serverNameFor('api', '127.0.0.1') };
-  const socket = await dialTls(
-    { ...route, ...pair, rejectUnauthorized: false, ALPNProtocols: ['balsa-tunnel/1'] },
-    60_000,
-  );
+  const socket = await dialTls({ ...route, ...pair, rejectUnauthorized: false, ALPNProtocols: [tunnelAlpn] }, 60_000);
   const tunnel = serveTunnel(socket, { connect: () => t.fail('nothing is dialled'), onStatus() {}, onClose() {} });
   await new Promise((resolve) => tunnel.ping(resolve));
   t.equal(server.api.natAddressOf('balanced'), undefined);

@@ -8,7 +8,7 @@ import { clientAddressOf } from '../../transport/client-address.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
 import type { ClientTrust } from '../../transport/tls/client-trust.ts';
 import { sendStatus } from '../../transport/tunnel/server-status.ts';
-import { acceptTunnel, keepAlive, tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
+import { acceptTunnel, keepAlive } from '../../transport/tunnel/tunnel.ts';
 import { ClientCertificateAuthenticator } from '../authentication/client-certificate.ts';
 import { StatusMonitor, type StatusSource } from './status-monitor.ts';
 
@@ -131,8 +131,8 @@ export class NodeTunnels {
     return !this.#status.equals(before) || this.#caAtStatus !== caBefore;
   }
 
-  #tell({ connection, socket }: NodeTunnel): void {
-    if (socket.alpnProtocol === tunnelAlpn && connection.acceptsRequests) sendStatus(connection, this.#status);
+  #tell({ connection }: NodeTunnel): void {
+    if (connection.acceptsRequests) sendStatus(connection, this.#status);
   }
 
   /** The writes happen at the end of a turn, where a time slice would not count them. */

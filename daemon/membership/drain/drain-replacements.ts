@@ -31,7 +31,7 @@ import { isReplicated } from '../../volumes/replication/rules/record.ts';
 
 /** A quota may refuse the replacement. */
 const refusalMs = 15_000;
-/** A leader of an earlier release creates none. A busy server that has just taken the lead only needs time. */
+/** A busy server that has just taken the lead needs time to create a replacement. */
 const creationMs = 45_000;
 const maxReplacementSeconds = 300;
 const cleanUpSeconds = 10;

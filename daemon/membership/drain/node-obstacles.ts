@@ -126,7 +126,7 @@ export async function obstaclesToLeaving(
   const obstacles = ofQuorum === undefined ? [] : [{ reason: 'Quorum', message: ofQuorum }];
   if (departure === Departure.RESTART) return obstacles;
 
-  // A node that shuts down asks the same rule itself, which also works with a server of an earlier release.
+  // A node that shuts down asks the same rule itself.
   const ofVolumes = departure === Departure.REBOOT ? [] : await whyVolumesNeed(drainer.client, name, departure);
   for (const message of ofVolumes) obstacles.push({ reason: 'ReplicatedVolume', message });
   for (const message of await whyBudgetsNeed(drainer, name, departure))

@@ -35,7 +35,6 @@ export async function joinServer(
   source?: string,
 ): Promise<JoinServerResponse> {
   const admitted = await admitNode(context, 'server', request, source);
-  secretsKeysFor(context, request);
   const { store } = context;
   if (request.usesExternalEtcd !== isExternal(store))
     throw new Refusal(
@@ -73,7 +72,7 @@ async function addServer(
   if (rejoin?.dryRun) return undefined;
   await servers.admit(nodeName, nodeIp);
   // Read once it is listed: a rotation either sees the new server, or has given its key to this one by now.
-  return { memberId: 0n, clusterId: 0n, members: [], secretsKeys: secretsKeysFor(context, request) };
+  return { memberId: 0n, clusterId: 0n, members: [], secretsKeys: secretsKeysOf(context) };
 }
 
 const serverIsDown = (): Refusal =>
@@ -124,27 +123,14 @@ async function addMember(
       `${error.message.replace(/^etcdserver: /, '')}; see \`balsactl member list\``,
     );
   }
-  let secretsKeys: string;
-  try {
-    // Read once it is a member: a rotation either sees the member, or has given its key to this server by now.
-    secretsKeys = secretsKeysFor(context, request);
-  } catch (error) {
-    await membership.remove(added.id);
-    throw error;
-  }
+  // Read once it is a member: a rotation either sees the member, or has given its key to this server by now.
+  const secretsKeys = secretsKeysOf(context);
   const members = (await store.members()).map(({ id, name, peerUrls }) => ({ id, name, peerUrls: [...peerUrls] }));
   return { memberId: added.id, clusterId, members, secretsKeys };
 }
 
-/** Refuses a server that would not find the cluster's Secrets. */
-function secretsKeysFor(context: JoinContext, { takesSecretsKeys }: JoinServerRequest): string {
-  const set = context.secretsKeys?.set;
-  if (set === undefined || set.keys.length === 0) return '';
-  if (takesSecretsKeys) return JSON.stringify(set);
-  throw new Refusal(
-    status.FAILED_PRECONDITION,
-    'this cluster encrypts its Secrets, and this balsad is too old to read them: upgrade it, or join it as an agent',
-  );
+function secretsKeysOf({ secretsKeys }: JoinContext): string {
+  return secretsKeys?.set.keys.length ? JSON.stringify(secretsKeys.set) : '';
 }
 
 function pkiFiles(context: JoinContext): { path: string; text: string }[] {

@@ -42,7 +42,7 @@ const maxClockDifferenceSeconds = backdateMs / 1000;
 /** Why a node whose clock says this cannot join; undefined when its clock is near enough to this server's. */
 export function clockProblem(theirSeconds: bigint, nowMs: number): string | undefined {
   const ahead = Number(theirSeconds) - Math.floor(nowMs / 1000);
-  if (theirSeconds === 0n || Math.abs(ahead) <= maxClockDifferenceSeconds) return undefined;
+  if (Math.abs(ahead) <= maxClockDifferenceSeconds) return undefined;
   const [far, way] = [formatDuration(Math.abs(ahead) * 1000), ahead > 0 ? 'ahead of' : 'behind'];
   return `the node's clock is ${far} ${way} this server's: set it (see timedatectl), then join again`;
 }

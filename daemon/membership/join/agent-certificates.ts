@@ -33,7 +33,7 @@ export function writeCertificates(
 ): void {
   for (const { name, key } of made) {
     const cert = reply.certificates.find((certificate) => certificate.name === name)?.cert;
-    if (cert === undefined) throw new Error(`the server sent no certificate ${name}: is it of an older version?`);
+    if (cert === undefined) throw new Error(`the server sent no certificate ${name}`);
     writePair(directory, name, { cert, key });
   }
   writeSecretFile(join(directory, 'ca.crt'), reply.ca);

@@ -82,6 +82,7 @@ function askAsServer(config: Config, call: Caller, admission: Admission): Promis
     nodeName: config.nodeName,
     nodeIp: config.nodeIp,
     peerUrl: httpsUrl(config.nodeIp, config.storePeerPort),
+    // compat(0.6.0): Such a server refuses a join without this flag.
     takesSecretsKeys: true,
     usesExternalEtcd: config.storeEndpoints.length > 0,
     version,

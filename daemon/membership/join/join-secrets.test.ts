@@ -6,23 +6,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { connect, createServer as createTlsServer } from 'node:tls';
-import { promisify } from 'node:util';
-import { credentials, Server, status } from '@grpc/grpc-js';
 import t from 'tap';
-import { JoinClient, JoinServerRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
+import { JoinServerRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
-import { version } from '../../lib/version.ts';
 import { loadOrCreatePki } from '../../pki/pki.ts';
 import { RemovedNodes } from '../../pki/removed-nodes.ts';
-import { serverCredentials } from '../../pki/testing/grpc-credentials.ts';
-import { controlChannel } from '../../transport/grpc/channel-options.ts';
 import { startGrpcServer } from '../../transport/grpc/server.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { askServers } from './ask-servers.ts';
 import { admittedRole, tokenKey } from './bootstrap-tokens.ts';
+import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { storeJoinSecrets } from './join-secrets.ts';
 import { startJoinServer } from './join-server.ts';
@@ -75,14 +72,11 @@ async function listen(t, listener): Promise<number> {
   return listener.address().port;
 }
 
-/** Releases up to 0.2.0 serve the join API with grpc-js. */
-function mockServer(t, handlers): Promise<number> {
-  const mock = new Server();
-  mock.addService(JoinService, handlers);
-  t.teardown(() => mock.forceShutdown());
-  return new Promise((resolve) =>
-    mock.bindAsync(`${host}:0`, serverCredentials(pki.leaves.control), (_, port) => resolve(port)),
-  );
+async function mockServer(t, { path }, unary): Promise<number> {
+  const [tls, methods] = [{ ...pki.leaves.control, ca: null }, new Map([[path, { unary }]])];
+  const mock = await startGrpcServer({ host, port: 0, tls, methods, maxMessageBytes: 1024, logger });
+  t.teardown(mock.stop);
+  return mock.address.port;
 }
 
 t.test('a weak or shared secret is refused before there is a cluster', async (t) => {
@@ -145,18 +139,15 @@ t.test('there is no proof without a TLS 1.3 session', async (t) => {
 });
 
 t.test("a joining server believes neither the agents' secret nor its own proof", async (t) => {
-  const { path, requestDeserialize, responseSerialize } = JoinService.proveSecret;
+  const { requestDeserialize, responseSerialize } = JoinService.proveSecret;
   const answers = [
     (_, { socket }) => serverProof(read(ofAgents).proofKey, channelBinding(socket), 'ab'),
     (request) => requestDeserialize(request).proof,
   ];
   const unary = (...call) => responseSerialize({ caHash: 'ab', proof: answers.pop()(...call) });
-  const tls = { ...pki.leaves.control, ca: null };
-  const methods = new Map([[path, { unary }]]);
-  const mock = await startGrpcServer({ host, port: 0, tls, methods, maxMessageBytes: 1024, logger });
-  t.teardown(mock.stop);
+  const port = await mockServer(t, JoinService.proveSecret, unary);
   for (const _ of [...answers])
-    await t.rejects(joinAt(mock.address.port, [...asServer(ofServers), ...asAgent(ofAgents)]), /did not prove/);
+    await t.rejects(joinAt(port, [...asServer(ofServers), ...asAgent(ofAgents)]), /did not prove/);
 });
 
 const askAt = (port: number, ca: string) =>
@@ -164,22 +155,12 @@ const askAt = (port: number, ca: string) =>
     call(JoinService.checkReplaced, { clusterId: 7n }),
   );
 
-t.test('nodes that use grpc-js call this server, and are called', async (t) => {
-  const older = new JoinClient(
-    `${host}:${server.port}`,
-    credentials.createSsl(Buffer.from(pki.cas.ca.cert)),
-    controlChannel,
+t.test('a request that is too large is refused', async (t) => {
+  const request = JoinServerRequest.create({ token: 'x'.repeat(300_000) });
+  await t.rejects(
+    callJoinServer({ host, port: server.port }, pki.cas.ca.cert, (call) => call(JoinService.joinServer, request)),
+    /larger than/,
   );
-  t.teardown(() => older.close());
-  const joinServer = promisify(older.joinServer.bind(older));
-  const { id, secret } = readTokenFile({ serverTokenFile: ofServers }, 'server');
-  const request = JoinServerRequest.create({ token: `${id}.${secret}`, nodeName: 'n3', nodeIp: '10.9.8.3', version });
-  t.match(await joinServer(request), { memberId: 2n });
-  await t.rejects(joinServer({ ...request, token: 'x' }), { code: status.UNAUTHENTICATED, details: /not known/ });
-  await t.rejects(joinServer({ ...request, token: 'x'.repeat(300_000) }), { code: status.RESOURCE_EXHAUSTED });
-
-  const checkReplaced = ({ request }, done) => done(null, { successors: '', reason: `store ${request.clusterId}` });
-  t.match(await askAt(await mockServer(t, { checkReplaced }), pki.cas.ca.cert), { reason: 'store 7' });
 });
 
 t.test("another CA and a wrong clock are told by the handshake, not by a server's words", async (t) => {
@@ -191,14 +172,16 @@ t.test("another CA and a wrong clock are told by the handshake, not by a server'
     await t.rejects(askAt(await listen(t, createTlsServer(pair)), pki.cas.ca.cert), /the time of this host's clock/);
   }
   const details = 'etcd: self-signed certificate; certificate has expired';
-  const port = await mockServer(t, { checkReplaced: (_, done) => done({ code: status.UNAVAILABLE, details }) });
+  const port = await mockServer(t, JoinService.checkReplaced, () =>
+    Promise.reject(new GrpcError(grpcStatus.unavailable, details)),
+  );
   await t.rejects(askAt(port, pki.cas.ca.cert), /^no server answers \(etcd: /);
 });
 
-t.test('a node waits while the server is unavailable, but not for one that is too old', async (t) => {
-  const codes = [status.UNAVAILABLE, status.UNIMPLEMENTED];
-  const port = await mockServer(t, { proveSecret: (_, done) => done({ code: codes.shift() }) });
-  await t.rejects(joinAt(port, asAgent(ofAgents)), /too old for --token-file/);
+t.test('a node waits while the server is unavailable, but not after another failure', async (t) => {
+  const errors = [new GrpcError(grpcStatus.unavailable, 'busy'), new GrpcError(grpcStatus.internal, 'broken')];
+  const port = await mockServer(t, JoinService.proveSecret, () => Promise.reject(errors.shift()));
+  await t.rejects(joinAt(port, asAgent(ofAgents)), /broken/);
 });
 
 t.test('a new secret replaces the old, and no file brings back one that has ended', async (t) => {

@@ -4,7 +4,6 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { JoinServerRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { encryptionSetting } from '../../apimachinery/balsa/network-encryption.ts';
 import { externalAddressesAnnotation } from '../../apimachinery/balsa/server-addresses.ts';
 import type { Node, Secret } from '../../apimachinery/types/core-v1.ts';
@@ -15,11 +14,9 @@ import { configFromArguments } from '../../config/config.ts';
 import { readMembership, withMembership, writeMembership } from '../../data-directory/membership-file.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
-import { version } from '../../lib/version.ts';
 import { loadOrCreatePki, readPair } from '../../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../../pki/removed-nodes.ts';
 import { kubeletCertificateMetrics } from '../../pki/testing/kubelet-certificate-metrics.ts';
-import { nextKey, noKeys } from '../../secrets-encryption/key-set.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { checkApiServerIdentity } from '../../transport/tls/api-server-identity.ts';
 import { createCa, createSigningRequest, sign } from '../../transport/tls/certificate.ts';
@@ -27,7 +24,6 @@ import { clockProblem } from './admit-node.ts';
 import { openAgentPki } from './agent-pki.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
-import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { startJoinServer } from './join-server.ts';
 import { type MembershipCheck, startMembershipCheck } from './membership-check.ts';
@@ -118,7 +114,6 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     pki,
     client,
     removedNodes,
-    secretsKeys: { set: { format: 1, active: '', keys: [nextKey(noKeys)] } },
     store: {
       store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] },
     } as unknown as RunningStore,
@@ -132,18 +127,6 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   });
   const ofServer = tokenSecret({ 'token-id': 'srv123', 'auth-extra-groups': 'system:bootstrappers:balsa:server' });
   await client.create(secrets, { ...ofServer, metadata: { namespace: 'kube-system', name: 'bootstrap-token-srv123' } });
-  const older = JoinServerRequest.create({
-    token: 'srv123.0123456789abcdef',
-    nodeName: 'n7',
-    nodeIp: '10.9.8.7',
-    version,
-  });
-  await t.rejects(
-    callJoinServer({ host: '127.0.0.1', port: server.port }, pki.cas.ca.cert, (call) =>
-      call(JoinService.joinServer, older),
-    ),
-    /encrypts its Secrets, and this balsad is too old/,
-  );
   let agents = 0;
   const attempt = (name: string, address: string, with_: string, ...flags: string[]) => {
     const dataDir = join(directory, `agent-${agents++}`);
@@ -337,7 +320,6 @@ t.test('a node is told when its clock is wrong', async (t) => {
   const told = (seconds: number) => clockProblem(BigInt(now / 1000 + seconds), now);
   t.equal(told(-299), undefined);
   t.equal(told(300), undefined);
-  t.equal(clockProblem(0n, now), undefined, 'an older balsad does not say');
   t.match(told(-7200), /clock is 2h0m0s behind this server's: set it/);
   t.match(told(301), /clock is 5m1s ahead of this server's/);
 });

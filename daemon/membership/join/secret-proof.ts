@@ -14,7 +14,6 @@ import { TLSSocket } from 'node:tls';
 import { JoinService, type ProveSecretResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import { GrpcSession } from '../../transport/grpc/client.ts';
-import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { dialJoinApi, type JoinAddress } from './join-address.ts';
 import { joinErrorOf } from './join-call.ts';
 import type { JoinToken, TokenRole } from './token.ts';
@@ -77,9 +76,6 @@ export async function tokenForSecret(
 ): Promise<JoinToken> {
   const flag = tokenFileFlags[role];
   const { caHash, proof, binding } = await exchangeProofs(address, role, proofKey, signal).catch((error: unknown) => {
-    // compat(0.1.1)
-    if (error instanceof GrpcError && error.status === grpcStatus.unimplemented)
-      throw new Error(`that server is too old for ${flag}: upgrade it, or join with --token`);
     throw joinErrorOf(error);
   });
   if (!isSame(serverProof(proofKey, binding, caHash), proof))

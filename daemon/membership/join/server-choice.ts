@@ -64,8 +64,6 @@ async function isMachineSilent(server: string): Promise<boolean> {
 export class ServerChoice implements ServerPicker {
   readonly servers: readonly string[];
   readonly isInformed: Promise<void>;
-  /** The servers that send no status, and whose `/readyz` is polled instead. */
-  readonly polled = new Set<string>();
   readonly #options: ServerChoiceOptions;
   readonly #clock: Clock;
   /** Undefined for a server that was tried, and not reached. */
@@ -89,7 +87,6 @@ export class ServerChoice implements ServerPicker {
     this.#clock = options.clock ?? systemClock;
     this.servers = options.servers;
     this.#current = this.#ranked()[0] ?? '';
-    if (options.own !== undefined) this.polled.add(options.own);
     this.isInformed = new Promise((resolve) => {
       const cancel = this.#clock.after(firstStatusMs, () => this.#inform?.());
       this.#inform = () => {

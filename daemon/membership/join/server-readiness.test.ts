@@ -17,8 +17,7 @@ t.test('a slow server counts as not ready until it answers, and gets no further 
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const servers = [url, 'https://127.0.0.1:1'];
   const choice = new ServerChoice({ nodeName: 'n', servers, logger: createLogger('test', 'silent') });
-  choice.polled.add(url);
-  const readiness = new Readiness({ choice, tls: { ca: ca.cert, ...pair } });
+  const readiness = new Readiness({ choice, own: url, tls: { ca: ca.cert, ...pair } });
   t.teardown(() => {
     readiness.stop();
     server.close();

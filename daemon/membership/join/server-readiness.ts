@@ -7,7 +7,9 @@ import type { ServerChoice } from './server-choice.ts';
 
 export interface ReadinessOptions {
   readonly choice: ServerChoice;
-  /** PEM; with this certificate servers are asked whether they are ready. */
+  /** The URL of this node's own API. */
+  readonly own: string;
+  /** PEM; with this certificate the server is asked whether it is ready. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly logger?: Logger;
 }
@@ -20,22 +22,22 @@ const requestTimeoutMs = 10_000;
 /** A server that is merely busy misses a check now and then. */
 const missesAllowed = 2;
 
-/** compat(0.2.0): Polls `/readyz` of the servers that send no status: those of earlier releases, and the node's own. */
+/** Polls `/readyz` of the node's own server, which sends it no status, because no tunnel leads there. */
 export class Readiness {
-  readonly #misses = new Map<string, number>();
-  /** For each server with a request in flight, the checks since it was sent. */
-  readonly #overdue = new Map<string, number>();
-  readonly #choice: ServerChoice;
+  readonly #options: ReadinessOptions;
   readonly #agent: ReturnType<typeof liveAgent>;
   readonly #timer: Periodic;
+  #misses = 0;
+  /** The checks since the request in flight was sent. -1 if there is none. */
+  #overdue = -1;
 
-  constructor({ choice, tls, logger }: ReadinessOptions) {
-    this.#choice = choice;
+  constructor(options: ReadinessOptions) {
+    const { choice, own, tls, logger } = options;
+    this.#options = options;
     this.#agent = liveAgent(tls);
     this.#timer = every(checkEveryMs, { logger, isAligned: true }, () => {
       // An only server gets every connection, ready or not.
-      if (choice.servers.length < 2) return;
-      for (const server of choice.servers) if (choice.polled.has(server)) inBackground(logger, this.#check(server));
+      if (choice.servers.length > 1 && choice.servers.includes(own)) inBackground(logger, this.#check());
     });
   }
 
@@ -44,33 +46,29 @@ export class Readiness {
     this.#agent.destroy();
   }
 
-  async #check(server: string): Promise<void> {
-    const checks = (this.#overdue.get(server) ?? -1) + 1;
-    this.#overdue.set(server, checks);
-    if (checks >= answerWithinChecks) this.#record(server, undefined);
-    if (checks > 0) return;
-    const target = targetOf(new URL(`${server}/readyz`));
+  async #check(): Promise<void> {
+    if (++this.#overdue >= answerWithinChecks) this.#record(undefined);
+    if (this.#overdue > 0) return;
+
+    const target = targetOf(new URL(`${this.#options.own}/readyz`));
     const code = await sendRequest({ ...target, agent: this.#agent, timeoutMs: requestTimeoutMs }).then(
       (response) => response.resume().statusCode,
       () => undefined,
     );
-    this.#overdue.delete(server);
-    this.#record(server, code);
+    this.#overdue = -1;
+    this.#record(code);
   }
 
-  #record(server: string, code: number | undefined): void {
-    const misses = code === 200 ? 0 : (this.#misses.get(server) ?? 0) + 1;
-    this.#misses.set(server, misses);
-    if (!this.#choice.polled.has(server) || (misses > 0 && misses < missesAllowed)) return;
-    if (code === 200 || code === 500) assumeReadiness(this.#choice, server, code === 200);
-    else this.#choice.suspect(server);
-  }
-}
+  #record(code: number | undefined): void {
+    const { choice, own } = this.#options;
+    this.#misses = code === 200 ? 0 : this.#misses + 1;
+    if (this.#misses > 0 && this.#misses < missesAllowed) return;
 
-/** For a polled server. The last poll stands for the answer to a ping. */
-export function assumeReadiness(choice: ServerChoice, server: string, isReady: boolean): void {
-  const ping = (answered: () => void): void => {
-    if (choice.isReached(server)) answered();
-  };
-  choice.learn(server, { status: { isReady }, ping });
+    // The last poll stands for the answer to a ping.
+    const ping = (answered: () => void): void => {
+      if (choice.isReached(own)) answered();
+    };
+    if (code === 200 || code === 500) choice.learn(own, { status: { isReady: code === 200 }, ping });
+    else choice.suspect(own);
+  }
 }

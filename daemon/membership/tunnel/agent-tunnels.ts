@@ -18,9 +18,8 @@ import { originOf } from '../../transport/http/proxy-environment.ts';
 import type { Http2Connection } from '../../transport/http2/connection.ts';
 import { checkApiServerIdentity } from '../../transport/tls/api-server-identity.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
-import { type FarEnd, keepAlive, serveTunnel, tunnelAlpn, tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
+import { type FarEnd, keepAlive, serveTunnel, tunnelAlpns } from '../../transport/tunnel/tunnel.ts';
 import type { ServerChoice } from '../join/server-choice.ts';
-import { assumeReadiness } from '../join/server-readiness.ts';
 
 export interface AgentTunnelOptions {
   /** The URLs of the API servers, as they are now. */
@@ -47,7 +46,6 @@ const retryLimits = { initialMs: 200, maxMs: 3000 };
 const stableAfterMs = 5000;
 /** A server's restart takes fewer attempts. */
 const failuresBeforeWarning = 15;
-const oldServerRetryMs = 15_000;
 
 interface Server {
   readonly url: string;
@@ -117,8 +115,7 @@ export class AgentTunnels {
     server.cancel = () => dialing.abort();
     const { host, port } = originOf(new URL(server.url));
     const { ca, cert, key } = this.#options.tls;
-    // A server of a release without tunnels takes the last, instead of counting a failed handshake.
-    const options = { host, port, ca, cert, key, ALPNProtocols: [...tunnelAlpns, 'http/1.1'] };
+    const options = { host, port, ca, cert, key, ALPNProtocols: [...tunnelAlpns] };
     try {
       const socket = await dialTls(
         { ...options, checkServerIdentity: checkApiServerIdentity, ...balancedTls(server.url, checkApiServerIdentity) },
@@ -126,21 +123,11 @@ export class AgentTunnels {
         dialing.signal,
       );
       if (dialing.signal.aborted) return socket.destroySoon();
-      this.#notePolling(server, socket.alpnProtocol !== tunnelAlpn);
-      if (tunnelAlpns.includes(socket.alpnProtocol || '')) return this.#serve(server, socket);
+      if (socket.alpnProtocol) return this.#serve(server, socket);
       socket.destroySoon();
-      this.#dialAfter(server, oldServerRetryMs);
+      throw new Error('that port takes no tunnels');
     } catch (error) {
       if (!dialing.signal.aborted) this.#retry(server, error);
-    }
-  }
-
-  #notePolling({ url }: Server, isPolled: boolean): void {
-    const { choice } = this.#options;
-    if (!isPolled) choice.polled.delete(url);
-    else if (!choice.polled.has(url)) {
-      choice.polled.add(url);
-      assumeReadiness(choice, url, true);
     }
   }
 
@@ -167,20 +154,16 @@ export class AgentTunnels {
   #retry(server: Server, error: unknown): void {
     const { choice } = this.#options;
     const hasTunnel = server.current !== undefined && this.#open.has(server.current);
-    if (!hasTunnel && !choice.polled.has(server.url)) choice.learn(server.url, undefined);
+    if (!hasTunnel) choice.learn(server.url, undefined);
     const delayMs = backoffMs(server.failures++, retryLimits);
     this.#options.logger[server.failures === failuresBeforeWarning ? 'warn' : 'debug'](
       { server: server.url, reason: errorMessage(error) },
       'no tunnel to a server: if it is up, open its API port to this node; a server behind NAT needs --node-external-ip',
     );
     // All agents lose a server at the same moment, and would find it back at the same moment.
-    this.#dialAfter(server, delayMs * (0.5 + Math.random() / 2) + choice.jitterMs());
-  }
-
-  #dialAfter(server: Server, delayMs: number): void {
     server.cancel();
     server.cancel = this.#clock.after(
-      delayMs,
+      delayMs * (0.5 + Math.random() / 2) + choice.jitterMs(),
       guarded(this.#options.logger, () => this.#dial(server)),
     );
   }

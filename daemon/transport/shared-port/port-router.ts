@@ -117,7 +117,7 @@ export class PortRouter {
     upstream.write(Buffer.concat([forwardedHeader(source, clientHelloIn(handshake), secret()), handshake]));
     if (await isHeaderAccepted(upstream)) return upstream;
 
-    // Servers up to 0.4.0 know no header, and during a CA rotation the servers' secrets differ for a moment.
+    // During a CA rotation the servers' secrets differ for a moment.
     upstream.destroy();
     const withoutHeader = await dialFor(socket, host);
     logger.warn({ source, server: host }, "forwarded a client to a server that does not take the client's address");

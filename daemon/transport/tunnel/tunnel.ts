@@ -13,8 +13,7 @@ import { StreamSocket } from './stream-socket.ts';
 
 /** The tunnel protocol's name in ALPN, on the API's port. */
 export const tunnelAlpn = 'balsa-tunnel/2';
-/** With the first version, in which the server sends no status. */
-export const tunnelAlpns: readonly string[] = [tunnelAlpn, 'balsa-tunnel/1'];
+export const tunnelAlpns: readonly string[] = [tunnelAlpn];
 
 export interface TcpAddress {
   readonly host: string;
