@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ServiceError, status } from '@grpc/grpc-js';
-import { NodesClient } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { externalAddressesOn } from '../apimachinery/balsa/server-addresses.ts';
 import { endpointslices } from '../apimachinery/types/resources.ts';
 import { createHttpsClient } from '../client/https-client.ts';
@@ -11,10 +10,13 @@ import { markRemoved } from '../data-directory/left-cluster.ts';
 import { readMembership } from '../data-directory/membership-file.ts';
 import { stopDaemon } from '../data-directory/run-dir.ts';
 import { isBalanced } from '../lib/balanced-url.ts';
+import { errorMessage } from '../lib/errors.ts';
 import { hostOf, httpsUrl } from '../lib/host-port.ts';
 import { readCa, readPair } from '../pki/pki.ts';
-import { anyOf } from '../transport/grpc/any-address.ts';
-import { type ControlAccess, controlAccess } from '../transport/grpc/control-access.ts';
+import type { ChannelOptions } from '../transport/grpc/channel.ts';
+import { controlChannelOptions } from '../transport/grpc/control-access.ts';
+import { connectService } from '../transport/grpc/service-client.ts';
+import { GrpcError, grpcStatus } from '../transport/grpc/status.ts';
 import { originOf } from '../transport/http/proxy-environment.ts';
 import { type DepartureFlags, removeWithConsent } from './drain/confirm-departure.ts';
 import { apiServersOf } from './join/api-servers.ts';
@@ -45,12 +47,11 @@ async function otherServers(
 async function removedBy(
   server: string,
   config: Config,
-  { credentials, options }: ControlAccess,
+  access: Omit<ChannelOptions, 'target'>,
   flags: DepartureFlags,
   say: (text: string) => void,
 ): Promise<boolean> {
-  const api = originOf(new URL(server));
-  const client = new NodesClient(anyOf([{ host: api.host, port: config.controlPort }, api]), credentials, options);
+  using client = connectService(NodesService, { ...access, target: [originOf(new URL(server))] });
   let hasBegun = false;
   try {
     const request = {
@@ -70,15 +71,13 @@ async function removedBy(
     );
     return true;
   } catch (error) {
-    const { code, details, message } = error as ServiceError;
-    if (code === status.UNAVAILABLE && !hasBegun) return false;
+    const status = error instanceof GrpcError ? error.status : undefined;
+    if (status === grpcStatus.unavailable && !hasBegun) return false;
     // An earlier attempt got that far.
-    if (code === status.NOT_FOUND && !hasBegun && readMembership(config.dataDir)?.nodeName === config.nodeName)
+    if (status === grpcStatus.notFound && !hasBegun && readMembership(config.dataDir)?.nodeName === config.nodeName)
       return true;
     const advice = hasBegun ? `: to finish, run balsactl node remove ${config.nodeName} on a server` : '';
-    throw new Error(`${details || message}${advice}`);
-  } finally {
-    client.close();
+    throw new Error(`${errorMessage(error)}${advice}`);
   }
 }
 
@@ -108,7 +107,7 @@ export async function leave(config: Config, flags: DepartureFlags, say: (text: s
     throw new Error(
       'this is the only server: the cluster would end with it. To stop it, stop balsad; to give it up, run balsad --clean --keep-volumes',
     );
-  const access = controlAccess({ ca, ...pair });
+  const access = controlChannelOptions({ ca, ...pair });
   let isRemoved = false;
   for (const server of servers) isRemoved ||= await removedBy(server, config, access, flags, say);
   if (!isRemoved)

@@ -3,16 +3,15 @@
 // A shutdown cannot be refused, so the wait has a limit. A host that powers off does not wait: it may be one of a whole
 // site on a battery, whose other servers are not coming back.
 import { join } from 'node:path';
-import { Metadata } from '@grpc/grpc-js';
-import { Departure, type NodeObstacle, NodesClient } from '../../../proto/generated/balsa/control/v1/nodes.ts';
+import { Departure, NodesService } from '../../../proto/generated/balsa/control/v1/nodes.ts';
 import type { Config } from '../../config/config.ts';
 import { readMembership } from '../../data-directory/membership-file.ts';
 import { httpsUrl } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { readCa, readPair } from '../../pki/pki.ts';
-import { anyOf } from '../../transport/grpc/any-address.ts';
-import { controlAccess } from '../../transport/grpc/control-access.ts';
+import { controlChannelOptions } from '../../transport/grpc/control-access.ts';
+import { connectService, type ServiceClient } from '../../transport/grpc/service-client.ts';
 import { originOf } from '../../transport/http/proxy-environment.ts';
 
 const waitSeconds = 120;
@@ -20,27 +19,17 @@ const pollMs = 1000;
 /** The leader takes a few seconds to be sure that it does not hear a server. */
 const answerTimeoutMs = 8000;
 
-export type RebootConfig = Pick<Config, 'dataDir' | 'nodeName' | 'nodeIp' | 'role' | 'apiPort' | 'controlPort'>;
+export type RebootConfig = Pick<Config, 'dataDir' | 'nodeName' | 'nodeIp' | 'role' | 'apiPort'>;
 
-function connect({ dataDir, nodeIp, role, apiPort, controlPort }: RebootConfig): NodesClient {
+function connect({ dataDir, nodeIp, role, apiPort }: RebootConfig): ServiceClient<typeof NodesService> {
   const directory = join(dataDir, 'pki');
   const pair = readPair(directory, 'admin') ?? readPair(directory, 'kubelet');
   if (pair === undefined) throw new Error(`${directory} has no certificate of this node`);
 
   const servers = role.includes('server') ? [httpsUrl(nodeIp, apiPort)] : (readMembership(dataDir)?.apiServers ?? []);
-  const apis = servers.map((server) => originOf(new URL(server)));
-  const addresses = apis.flatMap((api) => [{ host: api.host, port: controlPort }, api]);
-  const { credentials, options } = controlAccess({ ca: readCa(directory, 'ca'), ...pair });
-  return new NodesClient(anyOf(addresses), credentials, options);
+  const target = servers.map((server) => originOf(new URL(server)));
+  return connectService(NodesService, { target, ...controlChannelOptions({ ca: readCa(directory, 'ca'), ...pair }) });
 }
-
-const askObstacles = (client: NodesClient, node: string): Promise<NodeObstacle[]> =>
-  new Promise((resolve, reject) => {
-    const [request, deadline] = [{ node, departure: Departure.REBOOT }, Date.now() + answerTimeoutMs];
-    client.listObstacles(request, new Metadata(), { deadline }, (error, response) =>
-      error ? reject(error) : resolve(response.obstacles),
-    );
-  });
 
 /** Never rejects. Without an answer, as from a cluster that has lost its quorum already, the reboot goes on. */
 export async function waitUntilNodeMayReboot(
@@ -57,18 +46,17 @@ export async function waitUntilNodeMayReboot(
     onWaiting(status);
   };
 
-  let client: NodesClient | undefined;
-  const ask = async (): Promise<string> => {
-    client ??= connect(config);
-    return (await askObstacles(client, config.nodeName)).map(({ message }) => message).join('; ');
-  };
   try {
+    using client = connect(config);
+    const ask = async (): Promise<string> => {
+      const request = { node: config.nodeName, departure: Departure.REBOOT };
+      const { obstacles } = await client.listObstacles(request, { timeoutMs: answerTimeoutMs });
+      return obstacles.map(({ message }) => message).join('; ');
+    };
     const limits = { intervalMs: pollMs, timeoutMs: waitSeconds * 1000 };
     const left = await pollUntil(ask, { ...limits, isDone: (obstacles) => obstacles === '', onPending: tell });
     if (left !== '') logger.warn(`the reboot goes on, although ${left}`);
   } catch (err) {
     logger.warn({ err }, 'cannot tell whether this node may go now; the reboot goes on');
-  } finally {
-    client?.close();
   }
 }

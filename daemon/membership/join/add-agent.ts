@@ -1,6 +1,5 @@
 // The server's side of an agent's join, and of the renewal of its certificates.
 
-import { status } from '@grpc/grpc-js';
 import {
   type CertificateRequest,
   type ConfirmStepRequest,
@@ -13,6 +12,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { justAfter } from '../../pki/removed-nodes.ts';
 import { confirmStep } from '../../pki/rotation-record.ts';
+import { grpcStatus } from '../../transport/grpc/status.ts';
 import { hasReached } from '../../transport/tls/rotation-step.ts';
 import { admitNode, agentAddress } from './admit-node.ts';
 import { signCertificates, textOf } from './agent-certificates.ts';
@@ -57,7 +57,7 @@ export async function renewAgent(
   const holder = await context.addresses.claim(name, ip, certified, source);
   if (holder !== undefined)
     throw new Refusal(
-      status.ALREADY_EXISTS,
+      grpcStatus.alreadyExists,
       `the address ${ip} is that of the node ${holder}: if that one has a new address, start it; if it is gone for good, \`balsactl node remove ${holder}\``,
     );
   context.logger.info(
@@ -81,7 +81,7 @@ export async function confirmRotationStep(
 
 function requireStep({ pki }: JoinContext, step: string): void {
   if (step !== '' && !hasReached(pki.cas.ca.cert, step))
-    throw new Refusal(status.UNAVAILABLE, 'this server has not reached that step of the CA rotation: try again');
+    throw new Refusal(grpcStatus.unavailable, 'this server has not reached that step of the CA rotation: try again');
 }
 
 async function issueCertificates(
@@ -102,6 +102,6 @@ async function issueCertificates(
     return { settings: await clusterSettings(context), ca: pki.cas.ca.cert, certificates };
   } catch (error) {
     if (isApiError(error)) throw error;
-    throw new Refusal(status.INVALID_ARGUMENT, errorMessage(error));
+    throw new Refusal(grpcStatus.invalidArgument, errorMessage(error));
   }
 }

@@ -1,7 +1,6 @@
 // The server's side of another server's join.
 
 import { join } from 'node:path';
-import { status } from '@grpc/grpc-js';
 import { type JoinServerRequest, JoinServerResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import { isExternal } from '../../external-etcd/cluster-store.ts';
@@ -12,7 +11,7 @@ import { caRows } from '../../pki/layout.ts';
 import { retiredKeysFile } from '../../pki/pki.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { type Member, StoreError } from '../../store/store.ts';
-import { GrpcError } from '../../transport/grpc/status.ts';
+import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { isTransientStoreError } from '../store-retry.ts';
 import { admitNode } from './admit-node.ts';
 import type { JoinContext } from './join-context.ts';
@@ -38,7 +37,7 @@ export async function joinServer(
   const { store } = context;
   if (request.usesExternalEtcd !== isExternal(store))
     throw new Refusal(
-      status.FAILED_PRECONDITION,
+      grpcStatus.failedPrecondition,
       request.usesExternalEtcd
         ? 'this cluster uses the embedded store: join without --store-endpoints'
         : 'this cluster is stored in an external etcd: join with the --store-endpoints of its servers',
@@ -77,7 +76,7 @@ async function addServer(
 
 const serverIsDown = (): Refusal =>
   new Refusal(
-    status.UNAVAILABLE,
+    grpcStatus.unavailable,
     'a server is down: start it, or take it out with `balsactl member remove`, before another joins',
   );
 
@@ -94,7 +93,7 @@ async function replacedMember(
   const others = members.filter((member) => member !== replaced && !member.isLearner);
   if (replaced?.isLearner === false && others.length < 2)
     throw new Refusal(
-      status.FAILED_PRECONDITION,
+      grpcStatus.failedPrecondition,
       `the only other server has no quorum without ${nodeName}: run \`balsactl member remove ${nodeName}\` there first or, if ${nodeName} does not start, \`balsad --cluster-reset\``,
     );
   if (!(await membership.areUp(others.map(({ id }) => id)))) throw serverIsDown();
@@ -119,7 +118,7 @@ async function addMember(
     if (error instanceof StoreError && error.code === 'unhealthy_cluster') throw serverIsDown();
     if (!(error instanceof GrpcError)) throw error;
     throw new Refusal(
-      status.FAILED_PRECONDITION,
+      grpcStatus.failedPrecondition,
       `${error.message.replace(/^etcdserver: /, '')}; see \`balsactl member list\``,
     );
   }

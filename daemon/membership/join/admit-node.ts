@@ -5,7 +5,6 @@
 // with its pods and their Secrets.
 
 import { X509Certificate } from 'node:crypto';
-import { status } from '@grpc/grpc-js';
 import type { JoinAgentRequest } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { encryptionLockout } from '../../apimachinery/balsa/network-encryption.ts';
 import { externalAddressesOn } from '../../apimachinery/balsa/server-addresses.ts';
@@ -22,6 +21,7 @@ import { cidrsContain } from '../../lib/ip.ts';
 import { version } from '../../lib/version.ts';
 import { skewProblem } from '../../lib/version-skew.ts';
 import type { Member } from '../../store/store.ts';
+import { grpcStatus } from '../../transport/grpc/status.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import { backdateMs } from '../../transport/tls/certificate.ts';
 import { isProof, nodeOf } from './agent-certificates.ts';
@@ -72,22 +72,22 @@ export async function admitNode(
     const claimed = { node: node.nodeName.slice(0, maxNameLength), address: canonicalAddress(node.nodeIp) };
     logger.warn({ ...claimed, source }, 'refused a join with an invalid or expired token');
     throw new Refusal(
-      status.UNAUTHENTICATED,
+      grpcStatus.unauthenticated,
       'the token is not known or has expired: make another with `balsactl token create`',
     );
   }
   if (token.role !== role && token.role !== 'server')
     throw new Refusal(
-      status.PERMISSION_DENIED,
+      grpcStatus.permissionDenied,
       `this token is for an agent: make one with \`balsactl token create --role ${role}\``,
     );
   const skew = skewProblem(role, node.version, version);
-  if (skew !== undefined) throw new Refusal(status.FAILED_PRECONDITION, skew);
+  if (skew !== undefined) throw new Refusal(grpcStatus.failedPrecondition, skew);
   const wrongClock = clockProblem(node.unixSeconds, Date.now());
-  if (wrongClock !== undefined) throw new Refusal(status.FAILED_PRECONDITION, wrongClock);
+  if (wrongClock !== undefined) throw new Refusal(grpcStatus.failedPrecondition, wrongClock);
   const { nodeName, nodeIp, rejoin } = node;
   if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(nodeName) || nodeName.length > maxNameLength)
-    throw new Refusal(status.INVALID_ARGUMENT, `node name ${JSON.stringify(nodeName)} is not a DNS-1123 subdomain`);
+    throw new Refusal(grpcStatus.invalidArgument, `node name ${JSON.stringify(nodeName)} is not a DNS-1123 subdomain`);
   // --tls-san often lists the other servers.
   const isListed = (text: string): boolean =>
     role === 'server' &&
@@ -97,7 +97,7 @@ export async function admitNode(
     !isListed(nodeName) &&
     ownCertificates(context).some((certificate) => certificate.checkHost(nodeName) !== undefined)
   )
-    throw new Refusal(status.ALREADY_EXISTS, `the name ${nodeName} is a server's: choose another with --node-name`);
+    throw new Refusal(grpcStatus.alreadyExists, `the name ${nodeName} is a server's: choose another with --node-name`);
   const address = (isListed(nodeIp) && canonicalAddress(nodeIp)) || unlessOwn(context, nodeIp);
   const present = (await client.list(nodes)).items;
   const replaced = present.find(({ metadata }) => metadata.name === nodeName);
@@ -132,7 +132,10 @@ function requireSameNode(node: Node, { nodeName, rejoin }: JoinRequest, address:
   // A clone has the keys too, but another address.
   const addresses = internalIpsOf(node);
   if (isNodeReady(node) && !addresses.some((each) => canonicalAddress(each) === address))
-    throw new Refusal(status.ABORTED, `the node ${nodeName} is Ready at ${addresses[0]}, and may be another machine`);
+    throw new Refusal(
+      grpcStatus.aborted,
+      `the node ${nodeName} is Ready at ${addresses[0]}, and may be another machine`,
+    );
 }
 
 /** Whether the request proves that it has the key of one of the node's certificates. An expired one counts, as for a node that was off. */
@@ -178,7 +181,7 @@ async function refuseExternalAddress({ client }: JoinContext, address: string): 
     .map((pair) => pair.split('=')))
     if (canonicalAddress(external) === address)
       throw new Refusal(
-        status.ALREADY_EXISTS,
+        grpcStatus.alreadyExists,
         `the address ${address} is the --node-external-ip of the server at ${server}: give this node another with --node-ip`,
       );
 }
@@ -186,15 +189,16 @@ async function refuseExternalAddress({ client }: JoinContext, address: string): 
 /** The address in its canonical form. Refuses an invalid address, and one that is in this server's certificates. */
 function unlessOwn(context: JoinContext, nodeIp: string): string {
   const address = canonicalAddress(nodeIp);
-  if (address === undefined) throw new Refusal(status.INVALID_ARGUMENT, `node address ${nodeIp} is not an IP address`);
+  if (address === undefined)
+    throw new Refusal(grpcStatus.invalidArgument, `node address ${nodeIp} is not an IP address`);
   if (address === canonicalAddress(context.config.apiAddress ?? ''))
     throw new Refusal(
-      status.ALREADY_EXISTS,
+      grpcStatus.alreadyExists,
       `the address ${nodeIp} is the cluster's --api-address: give the node another, or run balsactl config set api-address=<free address>`,
     );
   if (ownCertificates(context).some((certificate) => certificate.checkIP(address) !== undefined))
     throw new Refusal(
-      status.ALREADY_EXISTS,
+      grpcStatus.alreadyExists,
       `the address ${nodeIp} is a server's: give this node another with --node-ip. If both machines have that address, as with VirtualBox's NAT, restart the server with a --node-ip too`,
     );
   return address;
@@ -210,7 +214,7 @@ async function checkPodRanges(
   if (isDisabled(config, 'network')) return;
   const lockout = encryptionLockout(address, own === undefined ? [] : podCidrsOf(own), config.podCidr);
   if (lockout !== undefined && (await readEncryptionSetting(client)) === 'wireguard')
-    throw new Refusal(status.FAILED_PRECONDITION, lockout);
+    throw new Refusal(grpcStatus.failedPrecondition, lockout);
   const other = present.find((node) => node !== own && cidrsContain(podCidrsOf(node), address));
   if (other === undefined) return;
   logger.warn(
@@ -237,7 +241,7 @@ async function refuseServerName(context: JoinContext, role: TokenRole, node: Joi
   if (node.rejoin === undefined) throw takenBy(name, `the name ${name} is a server's: choose another with --node-name`);
   const remove = `balsactl ${isExternal(context.store) ? 'node' : 'member'} remove ${name}`;
   throw new Refusal(
-    status.ALREADY_EXISTS,
+    grpcStatus.alreadyExists,
     `${name} is a server at ${server.peerUrls.map(hostOf).join()}. If this machine is that server, and has a new address or is to be an agent, run \`${remove}\` on another server first`,
   );
 }

@@ -1,7 +1,6 @@
 // Recognises a node that has joined, by its certificate.
 
 import { X509Certificate } from 'node:crypto';
-import { status } from '@grpc/grpc-js';
 import type { BelongRequest, BelongResponse } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { rejoinAdvice } from '../../data-directory/left-cluster.ts';
 import { isExternal } from '../../external-etcd/cluster-store.ts';
@@ -11,6 +10,7 @@ import { lifetimeOf } from '../../pki/pki.ts';
 import { isRevokedInStore } from '../../pki/removed-nodes.ts';
 import { succeeds } from '../../snapshots/former-servers.ts';
 import type { RunningStore } from '../../store/embedded/embedded.ts';
+import { grpcStatus } from '../../transport/grpc/status.ts';
 import { certificatesOf } from '../../transport/tls/bundle.ts';
 import { serverNamed } from './admit-node.ts';
 import { isProof, nodeOf } from './agent-certificates.ts';
@@ -20,7 +20,7 @@ import { canonicalAddress } from './node-addresses.ts';
 import { Refusal } from './refusal.ts';
 import { replacedReason } from './replaced-store.ts';
 
-const joinAgain = (why: string): Refusal => new Refusal(status.UNAUTHENTICATED, `${why}: ${rejoinAdvice}`);
+const joinAgain = (why: string): Refusal => new Refusal(grpcStatus.unauthenticated, `${why}: ${rejoinAdvice}`);
 const removedRefusal = (node: string): Refusal => joinAgain(`the node ${node} was removed from the cluster`);
 
 /**

@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
-import { status } from '@grpc/grpc-js';
 import { errorMessage } from '../../lib/errors.ts';
 import { shownChain } from '../../transport/connection-fault.ts';
+import { grpcStatus } from '../../transport/grpc/status.ts';
 import { dialJoinApi, type JoinAddress } from './join-address.ts';
 import { JoinError } from './join-call.ts';
 import { caHash } from './token.ts';
@@ -12,7 +12,7 @@ const timeoutMs = 10_000;
 export async function chainOf(address: JoinAddress): Promise<X509Certificate[]> {
   const socket = await dialJoinApi(address, { rejectUnauthorized: false }, timeoutMs).catch((error: unknown) => {
     throw new JoinError({
-      code: status.UNAVAILABLE,
+      code: grpcStatus.unavailable,
       details: `${address.host} cannot be reached: ${errorMessage(error)}`,
     });
   });

@@ -5,10 +5,10 @@
 // connection.
 
 import { join } from 'node:path';
-import { status } from '@grpc/grpc-js';
 import { type CheckReplacedResponse, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { isSuccessor, readSuccessors, replacedClusterIds } from '../../pki/ca-successors.ts';
 import { succeeds } from '../../snapshots/former-servers.ts';
+import { grpcStatus } from '../../transport/grpc/status.ts';
 import { chainOf } from './ca-check.ts';
 import type { JoinAddress } from './join-address.ts';
 import { callJoinServer } from './join-call.ts';
@@ -25,7 +25,7 @@ export async function checkReplaced(context: JoinContext, clusterId: bigint): Pr
   // A second restore takes back the store's record of the first.
   const wasRestored = clusterId !== store.clusterId && replacedClusterIds(successors).includes(`${clusterId}`);
   if (!wasRestored && !(await succeeds(store, clusterId)))
-    throw new Refusal(status.UNAUTHENTICATED, 'this cluster has replaced no store with that id');
+    throw new Refusal(grpcStatus.unauthenticated, 'this cluster has replaced no store with that id');
   return { successors, reason: replacedReason(context) };
 }
 
