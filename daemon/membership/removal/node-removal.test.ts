@@ -61,3 +61,14 @@ t.test('the pods of a machine that may still run are left to the garbage collect
   t.strictSame(await podsAfterRemoval('DaemonSilent'), ['on-a', 'on-b']);
   t.strictSame(await podsAfterRemoval('ManyNodesUnreachable'), ['on-a', 'on-b']);
 });
+
+t.test('a Node that outlasts its deletion is not called deleted', async (t) => {
+  const client = new FakeClient();
+  client.seed(nodes, node('a'), { ...node('b'), status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
+  client.delete = async () => {};
+
+  const removal = { client, store: { store: { members: async () => [] } }, ownName: 'a' };
+  const administrator = { name: 'admin', groups: ['system:masters'] };
+  const steps = await Array.fromAsync(removeNode(removal, administrator, { node: 'b' }, new AbortController().signal));
+  t.match(steps.at(-1).text, /^its Node object is still there: see its finalizers/);
+});

@@ -245,10 +245,15 @@ export async function* removeNode(
   yield done('its certificates are refused');
   // Read anew, because the node may have returned. The pods of a node that is only not Ready may still run.
   const lastSeen = await nodeObject(client, name);
-  await pollUntil(async (index) => index === checks || (await nodeObject(client, name)) === undefined, {
+  const isGone = await pollUntil(async () => (await nodeObject(client, name)) === undefined, {
     intervalMs: 200,
+    maxAttempts: checks + 1,
     onPending: () => unlessNotFound(retryOnSlowStore(() => client.delete(nodes, { name }))),
   });
-  yield done('its Node object is deleted');
+  yield done(
+    isGone
+      ? 'its Node object is deleted'
+      : `its Node object is still there: see its finalizers with kubectl get node ${name} -o yaml`,
+  );
   if (lastSeen !== undefined && isAgreedDown(lastSeen)) yield* deletePodsOfDeadNode(client, name);
 }
