@@ -1,12 +1,10 @@
 import type { AcceptConnection } from '../transport/shared-port/port-router.ts';
+import { slowStartMs } from '../transport/shared-port/standby-port.ts';
 import { type ControlServerOptions, startControlServer } from './control-server.ts';
-
-/** A start that takes longer is probably waiting for a quorum. */
-const earlyAfterMs = 2000;
 
 /**
  * The control API of a server that is starting. It listens once `open` is called, which returns the port, or earlier when the start takes long: status,
- * snapshots and logs need no quorum. During a quick start the port stays closed, so that clients go on to another server.
+ * snapshots and logs need no quorum.
  */
 export function openControlEarly(options: ControlServerOptions): {
   open(): Promise<number>;
@@ -29,7 +27,7 @@ export function openControlEarly(options: ControlServerOptions): {
   };
   const timer = setTimeout(() => {
     open().catch((error: unknown) => options.logger.error({ err: error }, 'the control API cannot listen'));
-  }, earlyAfterMs);
+  }, slowStartMs);
   return {
     open,
     accept: (socket) => accept(socket),

@@ -48,7 +48,7 @@ async function blamed(table, name: string, call) {
 }
 
 t.test('an uncaught error is attributed to its row, for every row', async (t) => {
-  const keepRunning = ['plugins', 'certificates', 'store', 'leader-requests', 'snapshot-schedule'];
+  const keepRunning = ['plugins', 'certificates', 'store', 'shared-port', 'leader-requests', 'snapshot-schedule'];
   for (const table of [nodeComponents, apiComponents, kubeletComponents, offlineComponents])
     for (const [caller, call] of Object.entries(callers)) {
       const names = Object.keys(table);

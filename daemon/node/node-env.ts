@@ -30,6 +30,7 @@ import type { ImportHold } from './import-hold.ts';
 import type { Leader } from './leader.ts';
 import type { NodeState, StateField } from './node-state.ts';
 import type { OfflineMode } from './offline.ts';
+import type { SharedPort } from './server-api.ts';
 import type { EarlyControl } from './server-control.ts';
 import type { Certificates, ServerStore } from './server-store.ts';
 
@@ -66,6 +67,7 @@ export interface NodeParts {
   'restart-heartbeat': RestartHeartbeat;
   snapshots: RunningSchedule;
   'early-control': EarlyControl;
+  'shared-port': SharedPort;
   'membership-check': MembershipCheck;
   settings: ServerSettings | undefined;
   'applied-settings': unknown;

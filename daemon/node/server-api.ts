@@ -26,6 +26,7 @@ import { revokeFormerServers } from '../snapshots/former-servers.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
 import { PortRouter } from '../transport/shared-port/port-router.ts';
+import { StandbyPort } from '../transport/shared-port/standby-port.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import { eitherOf } from '../transport/tls/renewals.ts';
@@ -53,8 +54,32 @@ const imageRelayRoute = (state: NodeContext<'removal', 'servingApi'>['state']): 
   },
 });
 
+export interface SharedPort {
+  readonly router: PortRouter;
+  readonly standby: StandbyPort;
+}
+
+export function sharePort(
+  { certificates: { pki }, store: { running } }: NodeNeeds<'certificates' | 'store'>,
+  { config, state, logger, onStop }: NodeContext<'acceptJoin' | 'acceptControl'>,
+): SharedPort {
+  const router = new PortRouter({
+    ownIp: config.nodeIp,
+    service: (name) => (name === 'join' ? state.acceptJoin : state.acceptControl),
+    serverIps: async () => (await running.store.members()).flatMap(({ peerUrls }) => peerUrls.map(hostOf)),
+    secret: () => pki.cas.ca.key,
+    logger,
+  });
+  onStop(() => router.stop());
+
+  const standby = new StandbyPort({ host: config.bindAddress, port: config.apiPort }, router, logger);
+  standby.hold();
+  onStop(() => standby.release());
+  return { router, standby };
+}
+
 export async function startApi(
-  needs: NodeNeeds<'plugins' | 'certificates' | 'store' | 'secrets-encryption'>,
+  needs: NodeNeeds<'shared-port' | 'plugins' | 'certificates' | 'store' | 'secrets-encryption'>,
   {
     config,
     settings,
@@ -64,7 +89,7 @@ export async function startApi(
     log,
     signal,
     onStop,
-  }: NodeContext<'acceptJoin' | 'acceptControl' | 'isLeader' | 'removal' | 'leaderWatchdog', 'servingApi'>,
+  }: NodeContext<'isLeader' | 'removal' | 'leaderWatchdog', 'servingApi'>,
   dial?: ApiServerOptions['dial'],
 ): Promise<ApiServer> {
   const { pki, removedNodes, lastAddress } = needs.certificates;
@@ -79,14 +104,10 @@ export async function startApi(
   onStop(bypassProxyFor(() => ['.svc', config.clusterDomain, config.podCidr, config.serviceCidr, config.nodeIp]).stop);
   let gateway: Promise<BackupGateway> | undefined;
   onStop(async () => (await gateway)?.stop());
-  const router = new PortRouter({
-    ownIp: config.nodeIp,
-    service: (name) => (name === 'join' ? state.acceptJoin : state.acceptControl),
-    serverIps: async () => (await running.store.members()).flatMap(({ peerUrls }) => peerUrls.map(hostOf)),
-    secret: () => ca.key,
-    logger,
-  });
-  onStop(() => router.stop());
+  // The port is closed while the API server loads, so that a load balancer which only connects sends no client yet.
+  const { router, standby } = needs['shared-port'];
+  standby.release();
+  onStop(() => standby.hold());
   const api = await startApiServer({
     ...apiOptionsOf(config),
     divert: (serverName, socket) => router.divert(serverName, socket),

@@ -63,6 +63,13 @@ export const serverComponents = {
     writes: ['acceptControl'],
     start: fromServer(({ control }) => control.startEarlyControl),
   }),
+  'shared-port': on('server', {
+    needs: ['certificates', 'store'],
+    reads: ['acceptJoin', 'acceptControl'],
+    // A restart would take the API server along.
+    onUncaught: 'report',
+    start: fromServer(({ api }) => api.sharePort),
+  }),
   'membership-check': on('server', {
     needs: ['certificates', 'store'],
     start: fromServer(({ store }) => store.checkServerMembership),
@@ -86,9 +93,9 @@ export const serverComponents = {
     children: (shared) => shared.problems(),
   }),
   api: on('server', {
-    needs: ['applied-settings', 'plugins', 'certificates', 'store', 'secrets-encryption'],
+    needs: ['applied-settings', 'shared-port', 'plugins', 'certificates', 'store', 'secrets-encryption'],
     ignores: isApiError,
-    reads: ['acceptJoin', 'acceptControl', 'isLeader', 'removal', 'leaderWatchdog'],
+    reads: ['isLeader', 'removal', 'leaderWatchdog'],
     writes: ['servingApi'],
     start: fromServer(({ api }) => api.startApi),
     children: (server) => server.components(),

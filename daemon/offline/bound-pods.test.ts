@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { pod } from '../apimachinery/testing/objects.ts';
@@ -9,8 +9,15 @@ import { askForBoundPods } from './bound-pods.ts';
 const common = { signal: new AbortController().signal, logger: createLogger('test', 'silent'), intervalMs: 1 };
 const withoutQuorum = () => Promise.reject(apiError('ServiceUnavailable', 'no leader'));
 
-async function listen(t: Test) {
-  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+async function listen(
+  t: Test,
+  answer = (socket: Socket): unknown =>
+    socket
+      .on('error', () => {})
+      .resume()
+      .end('no TLS'),
+) {
+  const server = createServer(answer).listen(0, '127.0.0.1');
   await once(server, 'listening');
   t.teardown(() => void server.close());
   return { server, url: `https://127.0.0.1:${(server.address() as AddressInfo).port}` };
@@ -28,6 +35,11 @@ t.test('the wait lasts while a server listens, but not for ever', async (t) => {
   t.notOk(hasEnded);
   server.close();
   await waiting;
+});
+
+t.test('a port that is open only for the control API is not waited for', async (t) => {
+  const { url } = await listen(t, (socket) => socket.on('data', () => socket.resetAndDestroy()));
+  t.equal(await askForBoundPods({ ...common, servers: [url], listPods: t.fail, patienceMs: Infinity }), undefined);
 });
 
 t.test('one answer among the servers decides, and a refusal allows no pod', async (t) => {

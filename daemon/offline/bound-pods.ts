@@ -5,13 +5,14 @@ import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { pods } from '../apimachinery/types/resources.ts';
 import { createHttpsClient, type HttpsClient } from '../client/https-client.ts';
 import type { Config } from '../config/config.ts';
+import { isBalanced } from '../lib/balanced-url.ts';
 import { unlessAborted, withTimeout } from '../lib/bounded-wait.ts';
 import { hostOf } from '../lib/host-port.ts';
 import type { Logger } from '../lib/logger.ts';
 import { pollUntil } from '../lib/retry.ts';
 import { runningTimeout } from '../lib/running-timeout.ts';
 import { readCa, readPair } from '../pki/pki.ts';
-import { dialTcp } from '../transport/dial.ts';
+import { dialTcp, dialTls } from '../transport/dial.ts';
 import { checkApiServerIdentity } from '../transport/tls/api-server-identity.ts';
 
 const connectTimeoutMs = 2000;
@@ -24,7 +25,15 @@ async function isListening(server: string, signal: AbortSignal): Promise<boolean
   const socket = await dialTcp(address, AbortSignal.any([signal, attempt.signal])).catch(() => undefined);
   cancel();
   socket?.destroy();
-  return socket !== undefined;
+  if (socket === undefined || isBalanced(server)) return socket !== undefined;
+
+  // A server that starts without a quorum has its port open only for the control API, and resets other handshakes.
+  try {
+    (await dialTls({ ...address, rejectUnauthorized: false }, answerTimeoutMs, signal)).destroy();
+    return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ECONNRESET';
+  }
 }
 
 /** Needs no component: the certificate is read from the disk. */

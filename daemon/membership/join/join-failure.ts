@@ -13,7 +13,8 @@ const probeTimeoutMs = 5000;
 
 const remedies: Readonly<Record<FaultKind, string>> = {
   ...faultRemedies,
-  'not-tls': 'correct the address or the port. A load balancer must pass TLS through, to a server that has started',
+  'not-tls':
+    'correct the address or the port. A load balancer must pass TLS through, to a server that has started and has a quorum',
   'other-name': "give the address and the port of a Balsa server's API",
   refused: 'balsad is stopped or still starting there, that host is an agent, or its API has another port',
 };

@@ -60,6 +60,13 @@ t.test('agents begin on the followers, and the leader helps a single one', async
   isSpread(t, startCluster([a, b]).shares(a, b), [3, 9]);
 });
 
+t.test('without a quorum, a server that still serves comes before one that is starting', async (t) => {
+  const { agents, tell } = startCluster([a, b]);
+  tell(a, { isReady: false });
+  for (const agent of agents) agent.learn(b, undefined);
+  t.ok(agents.every((agent) => agent.order()[0] === a));
+});
+
 t.test('an overdue ping moves agents off a dead machine, but not off a busy one or onto a silent one', async (t) => {
   const { agents, hung, dead, moves, shares } = startCluster([a, b, c]);
   const missPing = async () => {

@@ -217,7 +217,8 @@ export class ServerChoice implements ServerPicker {
 
   /**
    * All servers, the best first: the node's own, the ready ones that do not lag, the other ready
-   * ones, those with no status, the unready ones, and last those that have failed.
+   * ones, those not tried yet, the unready ones, those not reached, and last those that have failed.
+   * One that is not reached may be starting without a quorum, and accept connections only to reset them.
    */
   #ranked(): string[] {
     const { nodeName, own } = this.#options;
@@ -228,7 +229,8 @@ export class ServerChoice implements ServerPicker {
       answering.filter(({ server, isReady }) => server === own && isReady !== false),
       usable.filter(({ isLagging }) => !isLagging),
       usable,
-      answering.filter(({ isReady }) => isReady === undefined),
+      answering.filter(({ server }) => !this.#links.has(server)),
+      answering.filter(({ isReady }) => isReady === false),
       answering,
     ];
     const failed = [...this.#failed].filter((server) => this.servers.includes(server));

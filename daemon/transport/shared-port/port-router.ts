@@ -1,6 +1,6 @@
 // Lets the join and control APIs share the API's port. The listener reads each connection's TLS
-// server name before the handshake, and hands the socket to the TLS server that also has the
-// service's own port. So certificates, authentication and limits are the same on both ports.
+// server name before the handshake, and hands the socket to that service's TLS server. So the
+// control API has the same certificates, authentication and limits as at its own port.
 //
 // A name can also ask for one particular server, to which any other server forwards the connection.
 // A client then reaches each server even behind a virtual IP, where dialling again would find the

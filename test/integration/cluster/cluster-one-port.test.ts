@@ -39,7 +39,8 @@ const haproxyConfig = `defaults
   timeout server 30s
 listen api
   bind :6443,:7443
-  default-server check inter 500ms rise 1
+  option httpchk GET /readyz
+  default-server check check-ssl verify none inter 500ms rise 1
 ${servers.map((node) => `  server ${node.name} ${node.namespace.address}:6443 ${node === first ? '' : 'backup'}`).join('\n')}
 `;
 
@@ -126,6 +127,20 @@ await t.test('the agent restarts without --join, and renews its certificates in 
   const before = certificate();
   await balsactl('ca', 'rotate');
   t.not(certificate(), before);
+});
+
+await t.test('a server that starts without a quorum answers balsactl, and no client of the API', async (t) => {
+  for (const server of servers) await server.stop();
+  const starting = [first.start(startTimeoutMs)];
+  const own = `https://${first.namespace.address}:6443`;
+  const status = () => first.balsactlOutput(`--server=${own}`, 'status').catch((error) => `${error} ${error.stdout}`);
+  await eventually('the status says what is wrong', async () => /has no quorum/.test(await status()));
+  await t.resolves(first.balsactlOutput(`--server=${own}`, 'member', 'list'));
+  await t.rejects(first.namespace.exec(['curl', '-sSk', '--noproxy', '*', `${own}/readyz`]), /reset by peer/);
+
+  starting.push(second.start(startTimeoutMs), third.start(startTimeoutMs));
+  await Promise.all(starting);
+  for (const server of servers) t.equal(await through(server, 'logs', 'probe'), 'started\n');
 });
 
 await t.test('the server that had all connections is lost', async (t) => {
