@@ -7,7 +7,7 @@ import {
   NodeRelease,
   type UpgradeStep,
 } from '../../proto/generated/balsa/control/v1/upgrades.ts';
-import { nodesInOrder } from './plan.ts';
+import { nodesInOrder, planUpgrade } from './plan.ts';
 import { upgradeCluster } from './rolling-upgrade.ts';
 
 const file = join(t.testdir({ archive: 'bytes' }), 'archive');
@@ -76,6 +76,16 @@ t.test('a snapshot, followers, the leader, agents; and nothing the second time',
   await cluster.upgrade();
   await cluster.upgrade();
   t.same(cluster.events, ['snapshot', ...upgraded('s2', 's1', 'a')]);
+});
+
+t.test('only a single machine skips 0.6', async (t) => {
+  const obstacles = (...roles: string[]) => {
+    const nodes = roles.map((role) => ({ ...old, name: role, role, refusal: '' }));
+    return planUpgrade(nodes, [{ ...archive, version: '0.7.0' }]).obstacles.join();
+  };
+  t.equal(obstacles('server'), '');
+  t.match(obstacles('server', 'server'), /^server: balsad 0\.5\.0 is too old .* to 0\.6 first/);
+  t.match(obstacles('server', 'agent'), /^agent: balsad 0\.5\.0 is too old .* to 0\.6 first$/);
 });
 
 t.test('an obstacle is found before anything changes', async (t) => {

@@ -149,6 +149,7 @@ export interface ApiServer {
   disconnect(localAddress: string): void;
   /** The address from which a node's tunnel comes, if the node is connected and behind NAT. */
   natAddressOf(node: string): string | undefined;
+  readonly followTunnels: ApiParts['tunnels']['follow'];
   /** Connects to a node's kubelet, directly or through its tunnel. */
   readonly kubeletDialer: ApiParts['egress']['toKubelet'];
   components(): readonly ComponentStatus[];
@@ -187,6 +188,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     forgetServer: (address) => parts.get('kubernetes-service').forget(address),
     disconnect: (localAddress) => parts.get('listener').disconnect(localAddress),
     natAddressOf: (node) => parts.get('egress').natAddressOf(node),
+    followTunnels: (listener) => parts.get('tunnels').follow(listener),
     kubeletDialer: (node, address) => parts.get('egress').toKubelet(node, address),
     components: () => parts.status(),
     async stop() {

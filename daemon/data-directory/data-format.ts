@@ -35,6 +35,9 @@ function readMark(file: string): { readonly format: number; readonly writtenBy?:
   return mark;
 }
 
+/** The version of the last balsad that has started here. */
+export const lastVersionIn = (dataDir: string): string | undefined => readMark(join(dataDir, 'format.json')).writtenBy;
+
 /** Whether the format says that a cluster with an embedded store has encrypted its Secrets here. */
 export const hasHadSecretsKeys = (dataDir: string): boolean => readMark(join(dataDir, 'format.json')).format === 2;
 

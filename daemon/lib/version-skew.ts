@@ -5,6 +5,9 @@ const rules = {
   server: { older: 1, newer: 1 },
 } as const;
 
+/** No later release works beside one that is older than this, whatever the rules allow. */
+const floor = '0.6';
+
 const minorOf = (version: string): number => {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major * 1000 + minor;
@@ -17,6 +20,8 @@ const minorOf = (version: string): number => {
 export function skewProblem(role: keyof typeof rules, theirs: string, ours: string): string | undefined {
   const { older, newer } = rules[role];
   const ahead = minorOf(theirs || '0.0.0') - minorOf(ours);
+  if (minorOf(theirs || '0.0.0') < minorOf(floor) && minorOf(ours) > minorOf(floor))
+    return `balsad ${theirs || 'without a version'} is too old for a server with ${ours}: upgrade it to ${floor} first`;
   if (ahead <= newer && -ahead <= older) return undefined;
   const remedy =
     ahead > 0

@@ -27,7 +27,7 @@ const seenThrough = {
   'another row': 'settings plugin-controllers',
   "the store's status": 'store leader-election',
   'a server or a node that does not answer':
-    'early-control shared-port control membership-check agent-membership-check fallback-address',
+    'early-control shared-port old-agents control membership-check agent-membership-check fallback-address',
   'nothing: no pod depends on it': 'kubelet-marker node-metrics',
 };
 

@@ -40,6 +40,7 @@ import { keepYoungGenerationSmall, limitYoungGeneration } from '../lib/v8/young-
 import { version } from '../lib/version.ts';
 import { refuseEmptyStart } from '../membership/earlier-cluster.ts';
 import { joinedCluster } from '../membership/join/join-client.ts';
+import { refuseOldServers } from '../membership/old-servers.ts';
 import { isTransientStoreError } from '../membership/store-retry.ts';
 import { migrateFiles } from '../migrations/files.ts';
 import { canUseFallbackAddress } from '../network/fallback-address.ts';
@@ -137,6 +138,7 @@ export async function startNode(
   await unlessAborted(refuseUnreadableIdentity(configured.dataDir), stopping);
   refuseRemoved(configured.dataDir);
   await unlessAborted(refuseEmptyStart(configured), stopping);
+  await unlessAborted(refuseOldServers(configured), stopping);
   claimDataFormat(configured.dataDir);
   await refuseReplacedUnderPods(configured);
   checkStoreOptions(configured, logger);

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { UpgradeStep, UpgradeStep_Action, UpgradesService } from '../../proto/generated/balsa/control/v1/upgrades.ts';
 import { type ApiServer, type ApiServerOptions, type OwnRoute, startApiServer } from '../api/api-server.ts';
 import { startStep } from '../api/bootstrap/start-step.ts';
 import { type ApiAddressHolder, holdApiAddress } from '../api-address/api-address.ts';
@@ -21,7 +22,9 @@ import { isDiskFull, writeSecretFile } from '../lib/replace-file.ts';
 import { quorumCheckOfEvictions } from '../membership/drain/eviction-quorum.ts';
 import { followServers } from '../membership/join/server-list.ts';
 import { applyNewClusterDefaults } from '../membership/new-cluster.ts';
+import { oldAgentCheck } from '../membership/old-agents.ts';
 import type { LivePki } from '../pki/live-pki.ts';
+import { callNode } from '../rpc/call-node.ts';
 import { revokeFormerServers } from '../snapshots/former-servers.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
@@ -30,6 +33,7 @@ import { StandbyPort } from '../transport/shared-port/standby-port.ts';
 import type { KeyPair } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
 import { eitherOf } from '../transport/tls/renewals.ts';
+import { tunnelAlpn } from '../transport/tunnel/tunnel.ts';
 import type { BackupGateway } from '../volumes/backups/restic/gateway.ts';
 import { gatewayPath } from '../volumes/backups/restic/job-messages.ts';
 import { apiOptionsOf } from './api-options.ts';
@@ -203,6 +207,23 @@ export async function startApiAddress(
     disconnect: (from) => api.disconnect(from),
     logger,
   });
+}
+
+export function refuseOldAgents(
+  { certificates: { pki }, api }: NodeNeeds<'certificates' | 'api'>,
+  { config, logger, signal, onStop }: NodeContext,
+): void {
+  const access = { tls: clientTlsOf(pki, pki.leaves.admin), config, kubeletDialer: api.kubeletDialer };
+  const check = oldAgentCheck({
+    client: api.clientFor(administrator),
+    async askVersion(node) {
+      const step = UpgradeStep.create({ node: node.metadata.name ?? '', action: UpgradeStep_Action.DESCRIBE });
+      return (await callNode(access, node, UpgradesService.step, step, { timeoutMs: 10_000, signal })).version;
+    },
+    signal,
+    logger,
+  });
+  onStop(api.followTunnels((node, protocol) => void check(node, protocol === tunnelAlpn)));
 }
 
 export function startNodeMetrics(

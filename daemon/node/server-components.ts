@@ -122,6 +122,7 @@ export const serverComponents = {
     reads: ['isLeader'],
     start: fromServer(({ api }) => api.startNodeMetrics),
   }),
+  'old-agents': on('server', { needs: ['certificates', 'api'], start: fromServer(({ api }) => api.refuseOldAgents) }),
   'server-list': on('server', { needs: ['certificates', 'api'], start: fromServer(({ api }) => api.followServerList) }),
   'certificate-changes': on('server', {
     needs: ['certificates', 'api'],

@@ -106,6 +106,13 @@ export class NodeTunnels {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Calls back for each node that has a tunnel or opens one, with the name of its protocol. Returns the function that unsubscribes. */
+  follow(listener: (node: string, protocol: string) => void): () => void {
+    const tell = (node: string): void => listener(node, this.#newest.get(node)?.socket.alpnProtocol || '');
+    for (const node of this.#newest.keys()) tell(node);
+    return this.onOpen(tell);
+  }
+
   stop(): void {
     for (const { connection } of this.#open) connection.close();
   }

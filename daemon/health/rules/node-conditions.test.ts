@@ -34,6 +34,7 @@ t.test('what is a fault, and what is only told', async (t) => {
     ['NotReady!', { conditions: { Ready: 'Unknown', PodNetworkDegraded: 'True' } }],
     ['KernelDeadlock! SysctlChanged', { conditions: { SysctlChanged: 'True', KernelDeadlock: 'True' } }],
     ['StorageReady', { conditions: { StorageReady: 'False' } }],
+    ['balsa.io/ReleaseTooOld!', { taints: taints('balsa.io/ReleaseTooOld') }],
     ['Cordoned', { unschedulable: true, taints: taints('node.kubernetes.io/unschedulable') }],
     ['node.kubernetes.io/out-of-service', { taints: taints('node.kubernetes.io/out-of-service') }],
     [

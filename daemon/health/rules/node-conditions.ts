@@ -2,6 +2,7 @@
 
 import { componentReportOf, componentsCondition, failuresIn } from '../../apimachinery/balsa/component-report.ts';
 import { duplicateConditionType } from '../../apimachinery/balsa/duplicate-node.ts';
+import { oldReleaseTaint } from '../../apimachinery/balsa/old-release.ts';
 import { brokenPathsCondition } from '../../apimachinery/balsa/pod-network.ts';
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Node, NodeCondition, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -31,7 +32,7 @@ const faultyConditions: Readonly<Record<string, string | null>> = {
 
 /** Whether Balsa itself words the message of a problem of this type. */
 export const isOwnCondition = (type: string): boolean =>
-  Object.hasOwn(faultyConditions, type) || type === 'PodRangeFull' || type === uninitializedTaint;
+  Object.hasOwn(faultyConditions, type) || ['PodRangeFull', uninitializedTaint, oldReleaseTaint].includes(type);
 
 /** The conditions of node-problem-detector, and those named like them. */
 const detectedProblem = /^(KernelDeadlock|Read[oO]nlyFilesystem|Frequent.+|Corrupt.+)$|(Problem|Unhealthy|Pressure)$/;
@@ -118,6 +119,10 @@ export function nodeProblems(node: Node, pods?: readonly Pod[]): NodeProblem[] {
   }
   // The conditions of a node that has stopped reporting are out of date, and are ignored.
   if (ready?.status !== 'Unknown') found.push(...conditions.flatMap(ofCondition), ...ofComponents(node));
+  if (node.spec?.taints?.some(({ key }) => key === oldReleaseTaint)) {
+    const message = 'its balsad is too old for the servers, so it gets no new pods: upgrade it';
+    found.push({ type: oldReleaseTaint, isFault: true, message });
+  }
   if (node.spec?.unschedulable) found.push({ type: 'Cordoned', isFault: false, message: 'it is cordoned' });
   found.push(...ofTaints(node, found), ...(pods === undefined ? [] : capacityProblems(node, pods)));
   return found

@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { JoinAgentRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
 import { encryptionSetting } from '../../apimachinery/balsa/network-encryption.ts';
 import { externalAddressesAnnotation } from '../../apimachinery/balsa/server-addresses.ts';
 import type { Node, Secret } from '../../apimachinery/types/core-v1.ts';
@@ -24,6 +25,7 @@ import { clockProblem } from './admit-node.ts';
 import { openAgentPki } from './agent-pki.ts';
 import { apiServersOf } from './api-servers.ts';
 import { admittedRole } from './bootstrap-tokens.ts';
+import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { startJoinServer } from './join-server.ts';
 import { type MembershipCheck, startMembershipCheck } from './membership-check.ts';
@@ -127,6 +129,13 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   });
   const ofServer = tokenSecret({ 'token-id': 'srv123', 'auth-extra-groups': 'system:bootstrappers:balsa:server' });
   await client.create(secrets, { ...ofServer, metadata: { namespace: 'kube-system', name: 'bootstrap-token-srv123' } });
+  const tooOld = JoinAgentRequest.create({ token: 'abc123.0123456789abcdef', version: '0.5.0' });
+  await t.rejects(
+    callJoinServer({ host: '127.0.0.1', port: server.port }, pki.cas.ca.cert, (call) =>
+      call(JoinService.joinAgent, tooOld),
+    ),
+    /0\.5\.0 is too old .* upgrade it to 0\.6 first/,
+  );
   let agents = 0;
   const attempt = (name: string, address: string, with_: string, ...flags: string[]) => {
     const dataDir = join(directory, `agent-${agents++}`);

@@ -12,8 +12,9 @@ import { type ServerStatus, statusPath, statusReceiver } from './server-status.t
 import { StreamSocket } from './stream-socket.ts';
 
 /** The tunnel protocol's name in ALPN, on the API's port. */
-export const tunnelAlpn = 'balsa-tunnel/2';
-export const tunnelAlpns: readonly string[] = [tunnelAlpn];
+export const tunnelAlpn = 'balsa-tunnel/3';
+/** compat(0.6.0): Agents of 0.3.0 to 0.6.0 speak the same protocol under the second name, and must be asked for their version. */
+export const tunnelAlpns: readonly string[] = [tunnelAlpn, 'balsa-tunnel/2'];
 
 export interface TcpAddress {
   readonly host: string;

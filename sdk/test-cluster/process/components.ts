@@ -41,6 +41,7 @@ const leftOut = [
   'applied-settings',
   'options',
   'shared-plugins',
+  'old-agents',
   'server-list',
   'certificate-changes',
   'cluster-defaults',

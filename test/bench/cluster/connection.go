@@ -21,7 +21,7 @@ const (
 	drainTime          = 30 * time.Second
 )
 
-var tunnelAlpns = []string{"balsa-tunnel/2", "balsa-tunnel/1"}
+var tunnelAlpns = []string{"balsa-tunnel/3", "balsa-tunnel/2"}
 
 // connection is a minimal HTTP/2 client. Unlike net/http, it hands response data over without a copy or another goroutine,
 // which leaves the cores to the server. Request bodies are small, so it ignores the server's windows.

@@ -1,0 +1,2 @@
+/** The servers put this `NoSchedule` taint on an agent whose release is too old for them. */
+export const oldReleaseTaint = 'balsa.io/ReleaseTooOld';
