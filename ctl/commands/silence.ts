@@ -22,7 +22,7 @@ interface SilenceFlags extends OutputFlags {
 async function presentLevelOf(program: Command, id: string): Promise<ProblemLevel> {
   const { problems, silenced } = await withServer(program, async (client) => {
     const { reply, answers } = await askCluster(client, program.opts<ConnectionFlags>());
-    return findProblems(client, { now: serverTime(), reply, answers });
+    return findProblems({ now: serverTime(), reply, answers });
   });
   const all = [...problems, ...silenced];
   const level = all.find((problem) => problem.id === id)?.level;

@@ -176,7 +176,7 @@ export function addStatus(program: Command): void {
         const components = clusterComponents(reply, answers);
         const causes = flags.causes ? await findCauses(client, reply) : noCauses;
         const facts = { now: serverTime(), reply, answers };
-        const verdict = await findProblems(client, facts);
+        const verdict = findProblems(facts);
         const { problems } = verdict;
         process.stdout.write(
           flags.output

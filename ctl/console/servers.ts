@@ -70,7 +70,7 @@ export function serversOf(
   };
 }
 
-/** Has a server run the rules on the objects, which takes a list of each kind. compat(0.5.0): That release has no rules. */
+/** Has a server run the rules on the objects, which takes a list of each kind. */
 export async function readJudgement(client: ControlClient): Promise<Judged | undefined> {
   const { judgement, nodes } = await client.status({}, { timeoutMs: judgementTimeoutMs });
   return judgement ? { judgement: JSON.parse(judgement), nodes } : undefined;

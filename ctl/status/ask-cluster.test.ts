@@ -1,8 +1,6 @@
 import { PassThrough } from 'node:stream';
 import t from 'tap';
-import { judgeCluster } from '../../daemon/health/judge.ts';
 import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
-import { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { askCluster, withDetails } from './ask-cluster.ts';
 
 t.test('a server or an agent that does not answer is not ready, nor are its pods', async (t) => {
@@ -42,19 +40,4 @@ t.test('a quorum that is lost between the status and its details gives a new sta
 
   t.strictSame(await read(grpcStatus.deadlineExceeded), { apiError: 'the store has no leader', volumes: [] });
   await t.rejects(read(grpcStatus.internal), { status: grpcStatus.internal });
-});
-
-t.test("a node's fault counts although a server of 0.2.0 sends only its reason", async (t) => {
-  const nodes = [
-    { name: 'a', ready: true, reason: 'it cannot encrypt' },
-    { name: 'b', ready: true },
-  ];
-  const client = {
-    status: async () => StatusResponse.create({ nodes }),
-  };
-  const { problems } = judgeCluster({ now: 0, ...(await askCluster(client as never, {} as never)) }, undefined);
-  t.strictSame(
-    problems.map(({ id, level }) => [id, level]),
-    [['node/a/Fault', 'down']],
-  );
 });

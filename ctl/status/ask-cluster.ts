@@ -46,11 +46,6 @@ export async function askCluster(
   flags: ConnectionFlags,
 ): Promise<{ reply: StatusResponse; answers: ReadonlyMap<bigint, StatusResponse> }> {
   const reply = await client.status({});
-  // compat(0.2.0): A server of that release sends only `reason`.
-  for (const { ready, reason, problems } of reply.nodes)
-    if (problems.length === 0 && (!ready || reason))
-      problems.push({ type: ready ? 'Fault' : 'NotReady', isFault: true, message: reason });
-
   const [answers, kubelets] = await Promise.all([askMembers(flags, reply), askKubelets(client, reply)]);
 
   function isSilent(name: string): boolean {

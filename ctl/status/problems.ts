@@ -1,46 +1,17 @@
 // Finds and prints the problems of `balsactl status`, which decide its exit code.
-
 import { formatTime } from '../../daemon/apimachinery/time.ts';
 import { fails } from '../../daemon/health/finding.ts';
-import {
-  type Judgement,
-  judgeCluster,
-  judgeObjects,
-  type ListSource,
-  type Verdict,
-} from '../../daemon/health/judge.ts';
+import { judgeCluster, type Verdict } from '../../daemon/health/judge.ts';
 import { lostNodeKind, nextText, type Problem, subjectText } from '../../daemon/health/problem.ts';
 import type { ServerFacts } from '../../daemon/health/rule.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type { Silence } from '../../proto/generated/balsa/control/v1/control.ts';
-import { isNotFound } from '../client/errors.ts';
-import type { ControlClient } from '../client/services.ts';
-import { list } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
 import { oneLine } from '../output/terminal.ts';
 
-const listWith =
-  (client: ControlClient): ListSource =>
-  ({ resource, group, fieldSelector = '', keep = (object) => object }) =>
-    list(client, { resource: group ? `${resource}.${group}` : resource, allNamespaces: true, fieldSelector }).then(
-      (objects) => objects.map(keep),
-      (error: unknown) => {
-        if (hasStatus(error, grpcStatus.permissionDenied)) return undefined;
-        if (isNotFound(error)) return [];
-        throw error;
-      },
-    );
-
 /** Takes the answers of `askCluster`. */
-export async function findProblems(client: ControlClient, facts: ServerFacts): Promise<Verdict> {
-  const { judgement, apiError } = facts.reply;
-  // compat(0.5.0): A server of an earlier release does not run the rules.
-  const ofObjects: Judgement | undefined = judgement
-    ? JSON.parse(judgement)
-    : apiError
-      ? undefined
-      : await judgeObjects(listWith(client), facts.now);
-  return judgeCluster(facts, ofObjects);
+export function findProblems(facts: ServerFacts): Verdict {
+  const { judgement } = facts.reply;
+  return judgeCluster(facts, judgement ? JSON.parse(judgement) : undefined);
 }
 
 /** Scripts may pass a problem on, so it leaves out what is quoted. */

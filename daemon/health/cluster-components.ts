@@ -74,9 +74,7 @@ export function clusterComponents(
         .filter(({ componentReport }) => componentReport === undefined)
         .map(({ name, ready }) => ({
           node: name,
-          reason: ready
-            ? 'does not report its components: it runs an earlier release, or no balsad'
-            : 'does not report',
+          reason: ready ? 'does not report its components: it may run no balsad' : 'does not report',
         })),
     ],
   };

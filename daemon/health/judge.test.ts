@@ -59,10 +59,9 @@ t.test('only a warning of harm is a problem', async (t) => {
   const problems = problemsWith([
     row('a', 'disks', 'running', 'many writes are slow', { kind: 'SlowDisk' }),
     row('b', 'disks', 'running', undefined, { message: 'an error from before its restart' }),
-    row('c', 'disks', 'running', undefined, { message: 'warning: as 0.5.0 says it' }),
     row('a', 'volume-backups/restore', 'running', 'a restore was last proved today'),
   ]);
-  t.strictSame(idsOf(problems), ['warning/a/disks', 'warning/c/disks']);
+  t.strictSame(idsOf(problems), ['warning/a/disks']);
   t.equal(problems[0].level, 'will-break');
 });
 

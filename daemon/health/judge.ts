@@ -180,7 +180,7 @@ export function judgeCluster(facts: ServerFacts, ofObjects: Judgement | undefine
   return {
     ...splitSilenced(all.problems, silences),
     isComplete: all.unseen.every(({ namespace, node }) => namespace ?? node),
-    // compat(0.5.0): A stored problem of an earlier release does not name its rule.
+    // A problem in the stored ledger may not name its rule.
     mayHide: ({ rule, namespace, node }) =>
       all.unseen.some(
         (scope) =>

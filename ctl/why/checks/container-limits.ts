@@ -7,7 +7,7 @@ import { failedRun, restarts, type Subject } from './container-subject.ts';
 import { remedyStep } from './diagnosis.ts';
 import { changeTemplate } from './pod-owner.ts';
 
-/** The condition's time says which run it is about. A kubelet of an earlier release may have left one of a run that is long over. */
+/** The condition's time says which run it is about. */
 export function limitAtEnd({ pod, spec }: Subject, run: ContainerStateTerminated | undefined) {
   const limit = diagnosisOf(pod, 'LimitReached', spec.name);
   return limit && Date.parse(limit.time) === Date.parse(run?.finishedAt ?? '') ? limit : undefined;

@@ -8,7 +8,7 @@ import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/pol
 import { poddisruptionbudgets, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems, readinessWord } from '../../../daemon/health/rules/node-conditions.ts';
 import { flappingOf } from '../../../daemon/health/rules/node-warnings.ts';
-import { isOutOfService } from '../../../daemon/health/rules/pod-trouble.ts';
+import { isSilentOrNotReady } from '../../../daemon/health/rules/pod-trouble.ts';
 import { isMissed, isOffOnPurpose } from '../../../daemon/health/rules/workloads.ts';
 import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
@@ -99,7 +99,7 @@ const problems: Check<Node> = (node, walk) => {
   const bound = isAskedOrDrained ? facts.list(pods, { nodeName: name, quiet: true }) : undefined;
   // The store misses a server, even a drained one.
   const isAgent = node.metadata.labels?.[controlPlaneLabel] === undefined;
-  const isIntended = isAgent && isOutOfService(node) && isOffOnPurpose(node, bound?.filter(isMissed));
+  const isIntended = isAgent && isSilentOrNotReady(node) && isOffOnPurpose(node, bound?.filter(isMissed));
   return nodeProblems(node, bound)
     .filter(({ type, message }) => type !== componentsCondition && !isFailingDisk(type, message))
     .map((problem) => {

@@ -75,7 +75,7 @@ const asHeader = (text: string): string =>
 
 /**
  * The labels are an alert's identity, so they come from the ledger alone, and the cluster's name is none of them.
- * An outage has no `severity`, because servers of 0.5.0 must be able to end it.
+ * An outage has no `severity`, because an open alert ends only under the labels that it began with.
  */
 function alertsOf(news: News): object[] {
   const { cluster, now, began, ended } = news;

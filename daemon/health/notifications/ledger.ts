@@ -26,7 +26,7 @@ export const flappingHoldMs = 1_800_000;
 /** Prometheus repeats the end of an alert for as long. */
 const repeatEndMs = 900_000;
 
-/** As much of a problem as may leave the cluster. compat(0.5.0): That release reads and writes these too. */
+/** As much of a problem as may leave the cluster. It is stored, so a new field must be optional. */
 export interface OpenProblem
   extends Pick<Problem, 'id' | 'summary' | 'namespace' | 'node' | 'rule' | 'mayFollowLostNode' | 'needsDecision'> {
   readonly cause?: string | undefined;

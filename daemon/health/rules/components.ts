@@ -98,13 +98,7 @@ const ofEveryServer = /^(api\/storage-limit$|settings\/)/;
 /** Their parts are named `<namespace>/<name>`, after the objects of users. */
 const withNamespacedParts = ['volume-backups', 'helm'];
 
-/** compat(0.5.0): A node of an earlier release marks a warning of harm only in its message. */
-const isOldWarning = ({ name, message, cause }: Component): boolean =>
-  cause === undefined &&
-  /^((api\/storage-limit|api\/fairness|disks): warning|volume-backups\/inconsistent:)/.test(`${name}: ${message}`);
-
-export const hasWarning = (one: Component): boolean =>
-  one.state === 'running' && (Boolean(one.kind) || isOldWarning(one));
+export const hasWarning = ({ state, kind }: Component): boolean => state === 'running' && Boolean(kind);
 
 /** `isOfServer`: a server has said it. Any other node speaks only of itself. */
 function problemOf(component: OfServer<Component>, isOfServer: boolean): Problem {

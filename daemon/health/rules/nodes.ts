@@ -10,7 +10,7 @@ import { isOnlyDaemonSilent, isSilent, reportsShutdown } from '../../node-loss/r
 import { askWhy, lostNodeKind, oneWord, type Problem, runStatus, subjectText, timeOf } from '../problem.ts';
 import type { ObjectRule, ServerFacts, ServerRule } from '../rule.ts';
 import { isOwnCondition } from './node-conditions.ts';
-import { isOutOfService } from './pod-trouble.ts';
+import { isSilentOrNotReady } from './pod-trouble.ts';
 import { isOffOnPurpose, placesOfApplications, workloadSources } from './workloads.ts';
 
 const maxStayingDown = 20;
@@ -37,7 +37,7 @@ export const lostNodeRule: ObjectRule<Node> = {
     const { stranded, serving } = placesOfApplications(facts);
     return (node) => {
       const { name = '' } = node.metadata;
-      if (!isOutOfService(node) || (facts.isKnown(pods) && isOffOnPurpose(node, stranded.get(name)))) return [];
+      if (!isSilentOrNotReady(node) || (facts.isKnown(pods) && isOffOnPurpose(node, stranded.get(name)))) return [];
 
       const applications = new Map(
         (isOnlyDaemonSilent(node) ? [] : stranded.get(name)!).map((one) => [subjectText(one), one]),

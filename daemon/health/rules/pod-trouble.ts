@@ -117,7 +117,7 @@ export function podTrouble(pod: Pod, now: number, preparingMs = startingMs): Tro
 }
 
 /** A node that was declared unreachable stays Ready until its grace period is over. */
-export const isOutOfService = (node: Node | undefined): boolean =>
+export const isSilentOrNotReady = (node: Node | undefined): boolean =>
   node !== undefined && (isSilent(node) || !isNodeReady(node));
 
 /** Says what the node is short of, if it evicts pods for that reason. */
@@ -160,7 +160,7 @@ function whyUnscheduled(pod: Pod, facts: ObjectFacts): string {
 
   const matching = facts.list(nodes).filter((node) => nodeMatchesPod(pod, node));
   if (matching.length === 0) return 'no node matches its node selector or affinity';
-  const open = matching.filter((node) => !isOutOfService(node) && !node.spec?.unschedulable);
+  const open = matching.filter((node) => !isSilentOrNotReady(node) && !node.spec?.unschedulable);
   if (open.length === 0) return 'every node that suits it is cordoned or not ready';
 
   const shortage = shortageThatRepels(pod, open);
@@ -178,7 +178,7 @@ const inWords = (reason: string): string => reason.replace(/(?<=[a-z])(?=[A-Z])/
 export function podCause(pod: Pod, { reason, message }: Trouble, facts: ObjectFacts): string {
   const { nodeName = '', containers, initContainers = [] } = pod.spec;
   if (nodeName === '') return reason === 'Terminating' ? 'a finalizer holds the pod' : whyUnscheduled(pod, facts);
-  if (isOutOfService(facts.get(nodes, undefined, nodeName))) return `its node ${nodeName} is down or not ready`;
+  if (isSilentOrNotReady(facts.get(nodes, undefined, nodeName))) return `its node ${nodeName} is down or not ready`;
   if (reason === 'Terminating') return `the pod has not ended on node ${nodeName}, although its grace period is over`;
   if (reason === keepsCrashing) return message;
 

@@ -23,7 +23,7 @@ export function recurringCrashesOf(pod: Pod, now: number): RecurringCrash[] {
     const condition = findCondition(pod.status?.conditions, keepsCrashingType(name));
     const run = lastState?.terminated;
     if (condition?.status !== 'True' || run === undefined) return [];
-    // compat(0.5.0): A kubelet that was rolled back does not remove the condition.
+    // The condition stays while its kubelet is away.
     if (!(now - Date.parse(run.finishedAt ?? '') <= crashWindowMs)) return [];
     const spec = [...pod.spec.containers, ...(pod.spec.initContainers ?? [])].find((one) => one.name === name);
     if (spec === undefined) return [];

@@ -12,7 +12,7 @@ export const noQuorumHint =
 export const lacksQuorum = ({ store, members }: StatusResponse): boolean =>
   store?.leaderId === 0n && !store.isExternal && members.length > 1;
 
-/** Compares the servers that answer. One of a release without plug-ins runs none. */
+/** Compares the servers that answer. */
 export const differingPlugins = (reply: StatusResponse, answers: ServerFacts['answers']): string[] =>
   pluginDifferences(ofEveryServer(reply, answers, (answer) => [{ plugins: answer.plugins?.items ?? [] }]));
 

@@ -9,7 +9,7 @@ import { nodes, pods, services } from '../../apimachinery/types/resources.ts';
 import { own } from '../../lib/own-keys.ts';
 import { subjectText, timeOf } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
-import { isOutOfService } from './pod-trouble.ts';
+import { isSilentOrNotReady } from './pod-trouble.ts';
 import { podGraceMs } from './progress.ts';
 import { applicationOf, applicationProblem, countsOf, topOwnerOf, workloadSources } from './workloads.ts';
 
@@ -74,7 +74,7 @@ export const slowStopRule: ObjectRule<Pod> = {
 
     return (pod) => {
       // A pod on a lost node does not stop at all, which the rules for nodes and pods say.
-      if (!isSlowToStop(pod, facts.now) || isOutOfService(facts.get(nodes, undefined, pod.spec.nodeName ?? '')))
+      if (!isSlowToStop(pod, facts.now) || isSilentOrNotReady(facts.get(nodes, undefined, pod.spec.nodeName ?? '')))
         return [];
 
       const { namespace, name } = pod.metadata;

@@ -19,8 +19,8 @@ import { isOutage, levelOf } from './outage.ts';
 import {
   createdAt,
   hasFailed,
-  isOutOfService,
   isServing,
+  isSilentOrNotReady,
   podCause,
   podTrouble,
   shortageOf,
@@ -315,7 +315,7 @@ export function placesOfApplications(facts: ObjectFacts): {
   const lost = new Set(
     facts
       .list(resources.nodes)
-      .filter(isOutOfService)
+      .filter(isSilentOrNotReady)
       .map(({ metadata }) => metadata.name),
   );
   const stranded = new Map([...lost].map((name): [string | undefined, Subject[]] => [name, []]));
@@ -352,7 +352,7 @@ export const podRule: ObjectRule<Pod> = {
       if (trouble === undefined) return [];
       const node = facts.get(resources.nodes, undefined, pod.spec.nodeName ?? '');
       if (node && isOffOnPurpose(node, stranded.get(pod.spec.nodeName))) return [];
-      if (pod.metadata.deletionTimestamp && isOutOfService(node) && hasAllReplicas(ownership.topOf(pod))) return [];
+      if (pod.metadata.deletionTimestamp && isSilentOrNotReady(node) && hasAllReplicas(ownership.topOf(pod))) return [];
 
       const application = ownership.applicationOf(pod);
       const key = subjectText(application);
@@ -372,7 +372,7 @@ export const podRule: ObjectRule<Pod> = {
           summary,
           quoted: { text: trouble.message },
           mayFollowLostNode: node
-            ? isOutOfService(node)
+            ? isSilentOrNotReady(node)
             : onLostNodes.has(key) || shortageThatRepels(pod, evicting) !== undefined,
         },
       ];
