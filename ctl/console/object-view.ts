@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { partsType } from '../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { isSidecar } from '../../daemon/apimachinery/host-ports.ts';
 import { isObject } from '../../daemon/apimachinery/json-value.ts';
 import { referencesOf } from '../../daemon/apimachinery/pod-references.ts';
@@ -179,6 +180,7 @@ function conditionsOf(object: KubernetesObject): TextTable {
   const rows = [conditions]
     .flat()
     .filter(isObject)
+    .filter(({ type }) => type !== partsType)
     .map((condition) => headings.map((field) => text(condition[field])));
   return { title: 'Conditions', headings, rows };
 }

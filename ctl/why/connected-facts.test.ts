@@ -1,8 +1,8 @@
 // Causes that no single object shows: `why` has to hold one fact against another.
 import t from 'tap';
-import { diagnosisMessage } from '../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { ranked } from './conclusion.ts';
 import { checkObject } from './kinds.ts';
+import { diagnosed } from './testing/diagnosed.ts';
 import { thoroughFacts } from './testing/thorough-facts.ts';
 import { walkFrom } from './walk.ts';
 
@@ -24,14 +24,6 @@ const pod = (name, status, { container = {}, conditions = [], metadata = {}, ...
     metadata,
   );
 };
-const diagnosed = (type, reason, field) => [
-  {
-    type,
-    status: 'True',
-    reason,
-    message: diagnosisMessage({ reason, field, finding: 'it fails', remedy: 'check it' }),
-  },
-];
 
 const said = (start, held, more = {}): string =>
   ranked(walkFrom(start, checkObject, thoroughFacts(held, more)))
@@ -65,7 +57,7 @@ t.test("a program that fails on its port is held against the Services' variables
 t.test('a node resolves no name of a Service', async (t) => {
   const registry = service('registry', { selector: { app: 'registry' }, ports: [{ port: 5000, nodePort: 30500 }] });
   const held = { services: [registry], pods: [], deployments: [] };
-  const conditions = diagnosed('main.balsa.io/StartFailed', 'RegistryUnreachable', 'image');
+  const conditions = diagnosed('main.balsa.io/StartFailed', { reason: 'RegistryUnreachable', field: 'image' });
   const pulling = (image: string, message = 'dial tcp: lookup registry: no such host'): string =>
     said(
       pod('api', { state: { waiting: { reason: 'ErrImagePull', message } } }, { container: { image }, conditions }),
@@ -84,7 +76,7 @@ t.test('a node resolves no name of a Service', async (t) => {
     { state: { waiting: { reason: 'ContainerCreating' } } },
     {
       volumes: [{ name: 'data', nfs: { server: 'registry.a.svc', path: '/' } }],
-      conditions: diagnosed('balsa.io/SetUpFailed', 'VolumeFailed', 'spec.volumes[0].nfs'),
+      conditions: diagnosed('balsa.io/SetUpFailed', { reason: 'VolumeFailed', field: 'spec.volumes[0].nfs' }),
     },
   );
   const events = () => [{ reason: 'FailedMount', message: 'mount.nfs: Failed to resolve server registry.a.svc' }];

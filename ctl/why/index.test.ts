@@ -1,5 +1,6 @@
 import t from 'tap';
 import { unhealthyObjects } from './index.ts';
+import { diagnosed } from './testing/diagnosed.ts';
 
 const now = Date.parse('2030-01-01T12:00:00Z');
 const ago = (seconds) => new Date(now - seconds * 1000).toISOString();
@@ -236,24 +237,26 @@ t.test('5,000 pods: a cause is said once, evicted leftovers do not count, and th
   t.ok(reads < 100 * held.pods.length, `${reads} reads`);
 });
 
-const diagnosed = (topic, reason, field, seconds = 30) => ({
-  conditions: [
-    {
-      type: `main.balsa.io/${topic}`,
-      status: 'True',
-      reason,
-      message: `${field}: a finding\na remedy`,
-      lastTransitionTime: ago(seconds),
-    },
-  ],
+const reporting = (topic, reason, field, seconds = 30) => ({
+  conditions: diagnosed(`main.balsa.io/${topic}`, { reason, field }, ago(seconds)),
 });
 const causeOf = (container, spec = {}, status = {}) =>
   unhealthyObjects({ pods: [runningPod('web', container, { spec, status })] }, now)[0]?.causes[0];
 
+t.test('a diagnosis whose parts are absent, outdated or malformed is quoted whole', async (t) => {
+  const [condition, parts] = reporting('StartFailed', 'CommandNotFound', 'command').conditions;
+  const [, outdated] = reporting('StartFailed', 'CommandNotFound', 'args').conditions;
+  for (const others of [[], [outdated], [{ ...parts, message: '[{"field":1}]' }]])
+    t.match(causeOf(crashing, {}, { conditions: [condition, ...others] }), {
+      id: 'CommandNotFound',
+      summary: 'container main cannot start (command: a finding; a remedy)',
+    });
+});
+
 t.test("a start is explained by the node's diagnosis, and never by the runtime's words", async (t) => {
   const message = 'executable file `nope` not found in $PATH';
   const refused = { ...crashing, state: { waiting: { reason: 'RunContainerError', message } } };
-  const notFound = diagnosed('StartFailed', 'CommandNotFound', 'command');
+  const notFound = reporting('StartFailed', 'CommandNotFound', 'command');
   t.match(causeOf(refused), { id: 'CannotStart', summary: /not known/ });
   for (const container of [refused, crashing])
     t.match(causeOf(container, { command: ['nope'] }, notFound), {
@@ -261,7 +264,7 @@ t.test("a start is explained by the node's diagnosis, and never by the runtime's
       summary: 'container main cannot start (command: ["nope"]): a finding',
       next: /^a remedy/,
     });
-  t.match(causeOf(refused, {}, diagnosed('StartFailed', 'OfANewerNode', 'stdin')), {
+  t.match(causeOf(refused, {}, reporting('StartFailed', 'OfANewerNode', 'stdin')), {
     id: 'CannotStart',
     next: /^a remedy/,
   });
@@ -271,7 +274,7 @@ t.test("a start is explained by the node's diagnosis, and never by the runtime's
 t.test('a probe is waited for only while waiting can help', async (t) => {
   const young = { ready: false, started: false, state: runningFor(20) };
   const startupProbe = { httpGet: { path: '/helthz', port: 80 }, failureThreshold: 3000 };
-  const failing = (reason, key) => diagnosed('ProbeFailed', reason, `startupProbe.httpGet.${key}`);
+  const failing = (reason, key) => reporting('ProbeFailed', reason, `startupProbe.httpGet.${key}`);
   t.equal(causeOf(young, { startupProbe }, failing('ConnectionRefused', 'port')), undefined);
   t.equal(causeOf(young, { startupProbe }, failing('PathNotFound', 'path')), undefined);
   t.match(causeOf({ ...young, state: runningFor(700) }, { startupProbe }), { id: 'StartupProbe' });
@@ -286,7 +289,7 @@ t.test('a probe is waited for only while waiting can help', async (t) => {
       summary: `readinessProbe.${key}: 5000`,
     });
   const again = { ...young, restartCount: 1, lastState: ran(1000, 21, 137) };
-  const killed = (seconds) => diagnosed('KilledByProbe', 'Timeout', 'startupProbe.timeoutSeconds', seconds);
+  const killed = (seconds) => reporting('KilledByProbe', 'Timeout', 'startupProbe.timeoutSeconds', seconds);
   t.match(causeOf(again, { startupProbe }, killed(25)), { id: 'StartupProbe', summary: /is killed/ });
   t.equal(causeOf(again, { startupProbe }, killed(2000)), undefined, 'the kill of an earlier run');
 });

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { diagnosisMessage } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
+import { diagnosed } from '../testing/diagnosed.ts';
 import { thoroughFacts } from '../testing/thorough-facts.ts';
 import { walkFrom } from '../walk.ts';
 import { checkContainers } from './container.ts';
@@ -16,14 +16,16 @@ const running = { ready: true, state: { running: { startedAt: ago(3600) } } };
 
 /** What is said of a container whose condition LimitReached has a time of `seconds` ago. */
 function said(status: object, limit: typeof full | typeof held, seconds: number, line = 'giving up'): string {
-  const message = diagnosisMessage({ ...limit, field: 'spec.volumes[0].emptyDir' });
-  const type = 'main.balsa.io/LimitReached';
   const pod = {
     kind: 'Pod',
     metadata: { namespace: 'a', name: 'web' },
     spec: { containers: [{ name: 'main' }] },
     status: {
-      conditions: [{ type, status: 'True', reason: limit.reason, message, lastTransitionTime: ago(seconds) }],
+      conditions: diagnosed(
+        'main.balsa.io/LimitReached',
+        { ...limit, field: 'spec.volumes[0].emptyDir' },
+        ago(seconds),
+      ),
       containerStatuses: [{ name: 'main', restartCount: 0, ...status }],
     },
   };

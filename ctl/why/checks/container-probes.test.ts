@@ -1,13 +1,13 @@
 import t from 'tap';
 import { ranked } from '../conclusion.ts';
 import { checkObject } from '../kinds.ts';
+import { diagnosed } from '../testing/diagnosed.ts';
 import { thoroughFacts } from '../testing/thorough-facts.ts';
 import { walkFrom } from '../walk.ts';
 
 /** The first cause of a pod that listens on its one port, named `renamed`, and whose readiness probe has `port`. */
 async function causeOf(port: string | number, reason: string) {
   const ports = [{ name: 'renamed', containerPort: 8000 }];
-  const message = 'readinessProbe.httpGet.port: a finding\na remedy';
   const startedAt = '2020-01-01T00:00:00Z';
   const pod = {
     apiVersion: 'v1',
@@ -16,9 +16,7 @@ async function causeOf(port: string | number, reason: string) {
     spec: { nodeName: 'n', containers: [{ name: 'main', ports, readinessProbe: { httpGet: { port } } }] },
     status: {
       phase: 'Running',
-      conditions: [
-        { type: 'main.balsa.io/ProbeFailed', status: 'True', reason, message, lastTransitionTime: startedAt },
-      ],
+      conditions: diagnosed('main.balsa.io/ProbeFailed', { reason, field: 'readinessProbe.httpGet.port' }, startedAt),
       containerStatuses: [{ name: 'main', restartCount: 0, ready: false, state: { running: { startedAt } } }],
     },
   };

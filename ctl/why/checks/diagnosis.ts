@@ -52,7 +52,7 @@ export function fieldText(field: string, pod: Pod, container?: Container): strin
 
 /** `(<field>: <value>): <finding>`, to follow what has failed. */
 export const diagnosisText = ({ field, finding }: Diagnosis, pod: Pod, container?: Container): string =>
-  `(${fieldText(field, pod, container)}): ${finding}`;
+  field ? `(${fieldText(field, pod, container)}): ${finding}` : `(${finding})`;
 
 /** Sets the execute bit wherever the read bit is set. */
 const executable = (mode: number): number => mode | ((mode & 0o444) >> 2);

@@ -41,7 +41,7 @@ export const setUpFailed: Check<Pod> = (pod, walk) => {
   const event = walk.facts.events(pod).find(({ reason = '' }) => own(setUpFailures, reason) || /^Pull/.test(reason));
   const diagnosis = diagnosisOf(pod, 'SetUpFailed');
   const step = diagnosis?.field.startsWith('spec.volumes') ? 'FailedMount' : 'FailedCreatePodSandBox';
-  const [id, what] = own(setUpFailures, diagnosis ? step : (event?.reason ?? '')) ?? [];
+  const [id, what] = own(setUpFailures, diagnosis?.field ? step : (event?.reason ?? '')) ?? [];
   if (id === undefined) return undefined;
   const summary = `${what} on node ${pod.spec.nodeName}`;
   const found = { id, level: 'down', summary, evidence: [event?.message ?? ''] } as const;

@@ -1,4 +1,5 @@
 // A kubelet's diagnosis of a pod's failure. It is a condition of the pod, because events expire and are throttled.
+import { fields, list, text, tryParseReport } from '../../lib/report-shape.ts';
 import { findCondition } from '../conditions.ts';
 import type { Container, Pod, PodCondition } from '../types/core-v1.ts';
 
@@ -93,32 +94,63 @@ export const diagnosisEventReason = 'Diagnosis';
 export const diagnosisType = (topic: DiagnosisTopic, container?: string): string =>
   `${container === undefined ? '' : `${container}.`}balsa.io/${topic}`;
 
+/**
+ * The message of this condition has the parts of the pod's diagnoses, as JSON. An annotation cannot carry them, because
+ * the namespace's users could write it.
+ */
+export const partsType = 'balsa.io/Diagnoses';
+
 export const isDiagnosis = ({ type }: Pick<PodCondition, 'type'>): boolean =>
+  type === partsType ||
   /^([^./]+\.)?balsa\.io\/(StartFailed|ProbeFailed|KilledByProbe|LimitReached|SetUpFailed|EndedByNode)$/.test(type);
 
 const maxTextLength = 600;
+const maxDiagnoses = 200;
 /** Names come from images, which may hold anything. */
-const oneLine = (text: string): string => text.slice(0, maxTextLength).replace(/\p{Cc}/gu, '?');
+const oneLine = (words: string): string => words.slice(0, maxTextLength).replace(/\p{Cc}/gu, '?');
 
-/** The message of the condition: `<field>: <finding>`, and the remedy on a second line. */
-export const diagnosisMessage = ({ field, finding, remedy }: Diagnosis): string =>
-  `${field}: ${oneLine(finding)}\n${oneLine(remedy)}`;
+type Parts = Omit<Diagnosis, 'reason'>;
+
+const boundedParts = ({ field, finding, remedy }: Parts): Parts => ({
+  field: oneLine(field),
+  finding: oneLine(finding),
+  remedy: oneLine(remedy),
+});
+
+const part = text(maxTextLength);
+const partsShape = list(fields<Parts>({ field: part, finding: part, remedy: part }), maxDiagnoses);
+
+/** The message of the condition, for people: `<field>: <finding>`, and the remedy on a second line. */
+export function diagnosisMessage(diagnosis: Parts): string {
+  const { field, finding, remedy } = boundedParts(diagnosis);
+  return `${field}: ${finding}\n${remedy}`;
+}
+
+export const partsCondition = (diagnoses: readonly Parts[]): PodCondition => ({
+  type: partsType,
+  status: 'True',
+  message: JSON.stringify(diagnoses.map(boundedParts)),
+});
+
+/** Returns the parts that make up a condition's message. A kubelet that writes no parts also leaves outdated ones in place. */
+export function partsOf(pod: Pod, { message }: PodCondition): Parts | undefined {
+  const all = tryParseReport(findCondition(pod.status?.conditions, partsType)?.message, partsShape);
+  return all?.map(boundedParts).find((parts) => diagnosisMessage(parts) === message);
+}
 
 export interface ReportedDiagnosis extends Diagnosis {
   /** When it was made; for `KilledByProbe`, the time of the last kill; for `LimitReached` of a run that has ended, its end. */
   readonly time: string;
 }
 
-/** compat(0.2.0): A kubelet of an earlier release neither writes nor removes a diagnosis: use one only while the status shows such a failure. */
+/** Without its parts, a diagnosis has an empty `field`, and the whole message as its finding. */
 export function diagnosisOf(pod: Pod, topic: DiagnosisTopic, container?: string): ReportedDiagnosis | undefined {
   const condition = findCondition(pod.status?.conditions, diagnosisType(topic, container));
-  const [, field, finding = '', remedy = ''] = /^(\S+): (.*)\n(.*)/.exec(condition?.message ?? '') ?? [];
-  if (condition?.status !== 'True' || field === undefined) return undefined;
+  if (condition?.status !== 'True' || !condition.message) return undefined;
+  const finding = condition.message.slice(0, 2 * maxTextLength).replace('\n', '; ');
   return {
-    reason: condition.reason as DiagnosisReason,
-    field,
-    finding,
-    remedy,
+    reason: (condition.reason ?? '') as DiagnosisReason,
+    ...(partsOf(pod, condition) ?? { field: '', finding, remedy: "follow the node's advice above" }),
     time: condition.lastTransitionTime ?? '',
   };
 }

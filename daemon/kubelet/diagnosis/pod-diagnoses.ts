@@ -5,6 +5,8 @@ import {
   diagnosisMessage,
   diagnosisType,
   isDiagnosis,
+  partsCondition,
+  partsOf,
 } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
@@ -17,6 +19,7 @@ const topicsWithEvent: readonly DiagnosisTopic[] = ['StartFailed', 'KilledByProb
 
 interface Entry {
   readonly condition: PodCondition;
+  readonly parts: Omit<Diagnosis, 'reason'> | undefined;
   readonly eventAt: number;
 }
 
@@ -24,13 +27,18 @@ interface Entry {
 export class PodDiagnoses {
   readonly #entries: Map<string, Entry>;
 
-  constructor({ status }: Pod) {
-    const conditions = status?.conditions?.filter(isDiagnosis) ?? [];
-    this.#entries = new Map(conditions.map((condition) => [condition.type, { condition, eventAt: 0 }]));
+  constructor(pod: Pod) {
+    // The condition with the parts has no reason.
+    const conditions = pod.status?.conditions?.filter((one) => isDiagnosis(one) && one.reason) ?? [];
+    this.#entries = new Map(
+      conditions.map((one) => [one.type, { condition: one, parts: partsOf(pod, one), eventAt: 0 }]),
+    );
   }
 
   get conditions(): PodCondition[] {
-    return [...this.#entries.values()].map(({ condition }) => condition);
+    const entries = [...this.#entries.values()];
+    const parts = entries.flatMap(({ parts }) => parts ?? []);
+    return [...entries.map(({ condition }) => condition), ...(parts.length > 0 ? [partsCondition(parts)] : [])];
   }
 
   /** When a diagnosis was made, in whole seconds since 1970; undefined if there is none. */
@@ -70,6 +78,7 @@ export class PodDiagnoses {
     }
     const since = topic === 'KilledByProbe' ? undefined : same?.condition.lastTransitionTime;
     const lastTransitionTime = atMs === undefined ? (since ?? formatTime()) : formatTime(new Date(atMs));
-    this.#entries.set(type, { condition: { type, status: 'True', lastTransitionTime, reason, message }, eventAt });
+    const condition = { type, status: 'True', lastTransitionTime, reason, message };
+    this.#entries.set(type, { condition, parts: diagnosis, eventAt });
   }
 }

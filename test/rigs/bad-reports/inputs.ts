@@ -1,5 +1,8 @@
 // What an agent, a tenant or a tenant's operator may write, each as a well-formed sample of something in trouble.
+
 import { readFileSync } from 'node:fs';
+import { diagnosed } from '../../../ctl/why/testing/diagnosed.ts';
+import type { DiagnosisReason } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import { agent } from './cluster.ts';
 import { Embedded } from './values.ts';
 
@@ -134,10 +137,8 @@ const template = { metadata: { labels: { app: 'web' } }, spec: smallSpec };
 const selector = { matchLabels: { app: 'web' }, matchExpressions: [{ key: 'app', operator: 'In', values: ['web'] }] };
 const jobSpec = { backoffLimit: 1, template: { spec: { ...smallSpec, restartPolicy: 'Never' } } };
 const ended = { exitCode: 137, reason: 'OOMKilled', message: 'a message', startedAt: time, finishedAt: time };
-const diagnosis = (type: string, reason: string) => ({
-  ...condition(type, 'True', reason),
-  message: 'resources.limits.memory: a finding\na remedy',
-});
+const diagnosis = (type: string, reason: DiagnosisReason) =>
+  diagnosed(type, { reason, field: 'resources.limits.memory' }, time);
 
 const podStatus = (phase: string, state: object, ...conditions: object[]) => ({
   phase,
@@ -280,7 +281,7 @@ export const inputs: readonly Input[] = [
     podStatus(
       'Running',
       { waiting: { reason: 'CrashLoopBackOff', message: 'back-off 10s' } },
-      diagnosis('main.balsa.io/LimitReached', 'MemoryLimitReached'),
+      ...diagnosis('main.balsa.io/LimitReached', 'MemoryLimitReached'),
       condition('main.balsa.io/KeepsCrashing', 'True', 'OOMKilled'),
     ),
   ),
@@ -292,7 +293,7 @@ export const inputs: readonly Input[] = [
     podStatus(
       'Running',
       { running: { startedAt: time } },
-      diagnosis('main.balsa.io/ProbeFailed', 'ConnectionRefused'),
+      ...diagnosis('main.balsa.io/ProbeFailed', 'ConnectionRefused'),
       condition('data.balsa.io/LowOnSpace', 'True', 'Full'),
     ),
   ),
@@ -302,7 +303,7 @@ export const inputs: readonly Input[] = [
     'evicted',
     { spec: { ...smallSpec, nodeName: agent.name } },
     {
-      ...podStatus('Failed', { terminated: ended }, diagnosis('balsa.io/EndedByNode', 'StorageLimitExceeded')),
+      ...podStatus('Failed', { terminated: ended }, ...diagnosis('balsa.io/EndedByNode', 'StorageLimitExceeded')),
       ...{ reason: 'Evicted', message: 'a message' },
     },
   ),
