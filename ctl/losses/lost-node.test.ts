@@ -117,6 +117,7 @@ t.test('why warns of a volume with one copy, and blames one that waits', async (
   const pending = { ...appPod(withClaim), status: { phase: 'Pending' } };
   t.strictSame(causesOf(appPod(withClaim), { b: 'Current', a: 'Current' }), []);
   t.strictSame(causesOf(appPod(withClaim), { b: 'Current' }), ['VolumeReplication will-break']);
+  t.strictSame(causesOf(appPod(withClaim), { a: 'Current' }), ['VolumeReplication will-break'], 'it is paused');
   t.strictSame(causesOf(pending, { b: 'Current' }), ['Starting waiting']);
   t.strictSame(causesOf(pending, { b: 'Disputed' }), ['VolumeReplication down']);
 });

@@ -15,7 +15,6 @@ import {
   type Verdict,
 } from './explanation.ts';
 import { identityOf } from './what-if.ts';
-import { nextStartPrefix } from './words.ts';
 
 const maxLineLength = 400;
 /** An error's last words are often its reason. */
@@ -86,7 +85,7 @@ export function ranked(causes: readonly TracedCause[]): TracedCause[] {
   const shown = causes
     // Waiting objects are left out beside a fault, which they are usually waiting for.
     .filter(({ level }) => faults.size === 0 || level !== 'waiting')
-    .filter(({ level, summary }) => level !== 'will-break' || !faults.has(summary.replace(nextStartPrefix, '')))
+    .filter(({ level, summary, foretells = summary }) => level !== 'will-break' || !faults.has(foretells))
     .filter((one) => isTrouble(one) || !/^(InitWaits|NetworkPolicy)$/.test(one.id) || !said.has(identityOf(one)))
     .filter(({ id }) => id !== 'Candidates' || !hasRoot);
   return merged(shown).sort((a, b) => rankOf(a, faults.size > 0) - rankOf(b, faults.size > 0));

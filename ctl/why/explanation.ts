@@ -57,6 +57,10 @@ export interface Cause extends Finding {
   readonly id: CauseId;
   /** On a symptom: its summary also says what leads to it, so no candidates are listed beside it. */
   readonly isExplained?: true;
+  /** On a warning: the summary of the fault that it would become. */
+  readonly foretells?: string;
+  /** The object whose absence is the cause. */
+  readonly missing?: Pick<ObjectName, 'kind' | 'name'> | undefined;
   /** The log line that explains a symptom, and the symptom alone, for when another finding explains that line better. */
   readonly fromLog?: { readonly line: string; readonly unexplained: Cause };
   /** It does not name the object, so that equal causes of many objects are said once. */

@@ -1,4 +1,6 @@
 import t from 'tap';
+import { apiError } from '../../daemon/apimachinery/api-error.ts';
+import { refusalDetails, withRefusal } from '../../daemon/apimachinery/balsa/own-refusals.ts';
 import { unhealthyObjects } from './index.ts';
 import { diagnosed } from './testing/diagnosed.ts';
 
@@ -138,6 +140,21 @@ t.test("of a CronJob's Jobs, the last one counts", async (t) => {
     );
   t.strictSame(idsOf({ cronjobs, jobs: [job('Failed', 120), job('Complete', 60)] }), []);
   t.strictSame(idsOf({ cronjobs, jobs: [job('Failed', 60), job('Complete', 120)] }), ['JobFailed']);
+});
+
+t.test("a refusal of Balsa's own is known by its event's annotation, and never by its words", async (t) => {
+  const message = 'plug-in "guard" failed: a bug';
+  const status = { replicas: 0, conditions: [{ type: 'ReplicaFailure', status: 'True', message }] };
+  const set = object('apps/v1', 'ReplicaSet', 'web', { spec: { replicas: 1 }, status });
+  const summaryOf = (error) => {
+    const event = { involvedObject: { ...set.metadata, kind: set.kind }, reason: 'FailedCreate', message };
+    const events = [object('v1', 'Event', 'refused', event, refusalDetails(error))];
+    return unhealthyObjects({ replicasets: [set], events }, now)[0].causes[0].summary;
+  };
+  const refused = (reason) => withRefusal(apiError('Forbidden', message), { reason, field: 'guard', message });
+  t.match(summaryOf(refused('PluginFailed')), /^the admission plugin guard fails/);
+  t.match(summaryOf(refused('StorageLimitReached')), /storage limit is reached/);
+  t.match(summaryOf(new Error(message)), /^the API refuses/);
 });
 
 t.test("a controller's last error counts only while the obstacle is there", async (t) => {

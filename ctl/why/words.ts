@@ -4,8 +4,6 @@ import { shellWord } from '../../daemon/lib/shell-quote.ts';
 import { typedName } from '../objects/objects.ts';
 import type { Facts } from './facts.ts';
 
-export const nextStartPrefix = 'its next start will fail: ';
-
 export { count, some } from '../output/words.ts';
 
 export const labelText = (labels: Readonly<Record<string, string>> = {}): string =>

@@ -1,9 +1,4 @@
-import {
-  certificateEvents,
-  certManagerAnnotationOf,
-  isIssuedByCertManager,
-  secretPrefix,
-} from '../apimachinery/balsa/acme.ts';
+import { certificateEvents, certManagerAnnotationOf, isIssuedByCertManager } from '../apimachinery/balsa/acme.ts';
 import { splitKey } from '../apimachinery/object-key.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
@@ -55,7 +50,9 @@ export class CertificateEvents {
       const id = `${owner.metadata?.uid} ${message}`;
       const last = this.#told.get(key)?.get(id);
       const isDue = last === undefined || (type === 'Warning' && now - last >= repeatWarningsMs);
-      if (isDue) this.#recorder.event(owner, type, reason, secretPrefix(splitKey(key).name) + message);
+      const related = { apiVersion: 'v1', kind: 'Secret', ...splitKey(key) };
+      const subject = related.name === '' ? 'no secret' : `secret ${related.name}`;
+      if (isDue) this.#recorder.event(owner, type, reason, `${subject}: ${message}`, { related });
       if (last === undefined && reason === 'CertificateFailed')
         this.#logger.warn({ secret: key, err: message }, 'cannot issue a certificate');
       told.set(id, isDue ? now : last);

@@ -180,6 +180,8 @@ function similarKey(event: Event): string {
     event.type,
     event.reason,
     event.action,
+    // A repeat does not update these.
+    JSON.stringify([event.related, event.metadata.annotations]),
     event.reportingComponent,
     event.reportingInstance,
   ].join('\n');

@@ -1,6 +1,7 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import type { EventDetails } from '../client/event-recorder.ts';
 import type { Informer, InformerHandler, InformerOptions } from '../client/informer.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -74,7 +75,14 @@ export interface ControllerContext {
     reconcile: (key: string) => Promise<void>,
     workersPerNamespace?: number,
   ): WorkQueue;
-  event(resource: Resource, object: KubernetesObject, type: EventType, reason: string, message: string): void;
+  event(
+    resource: Resource,
+    object: KubernetesObject,
+    type: EventType,
+    reason: string,
+    message: string,
+    details?: EventDetails,
+  ): void;
   /** Tells the user that the work for an object is slowed, because it is undone again and again. */
   reportLoop(subject: ObjectReference, message: string): void;
   /** Runs when the controller stops, before its queues are drained. */

@@ -2,7 +2,7 @@ import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import { apiVersionOf } from '../apimachinery/resource.ts';
 import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { createEventRecorder, type EventRecorder } from '../client/event-recorder.ts';
+import { createEventRecorder, type EventDetails, type EventRecorder } from '../client/event-recorder.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue, type QueueBackground, type WorkQueue } from '../client/work-queue.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -104,9 +104,16 @@ export class RunningController implements ControllerContext {
     return queue;
   }
 
-  event(resource: Resource, object: KubernetesObject, type: EventType, reason: string, message: string): void {
+  event(
+    resource: Resource,
+    object: KubernetesObject,
+    type: EventType,
+    reason: string,
+    message: string,
+    details?: EventDetails,
+  ): void {
     const subject = { ...object, apiVersion: apiVersionOf(resource), kind: resource.kind };
-    this.#recorder.event(subject, type, reason, message);
+    this.#recorder.event(subject, type, reason, message, details);
   }
 
   reportLoop(subject: ObjectReference, message: string): void {

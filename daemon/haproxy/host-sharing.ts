@@ -1,12 +1,21 @@
 /** Whether a namespace lets another use its host. `path-claims.ts` decides what follows for paths, and `tenants.ts` for certificates. */
+import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import { beforeUpgrade } from './host-record.ts';
 import type { Owner, Route, Tenant } from './routing.ts';
 
 /** On an Ingress or route: the namespaces, or `*`, that may have longer paths of its hosts, and names below its wildcards. */
-const shareAnnotation = 'balsa.io/share-hosts-with';
+export const shareAnnotation = 'balsa.io/share-hosts-with';
 
 export const namespaceOf = ({ owner }: { readonly owner: Owner }): string | undefined => owner.metadata?.namespace;
 export const nameOf = ({ kind, metadata }: Owner): string => `${kind} ${metadata?.namespace}/${metadata?.name}`;
+
+/** Names the other side of a conflict. It points to that object's annotations if they can end the conflict. */
+export const asRival = ({ kind = '', metadata }: Owner, sharingHelps: boolean): ObjectReference => ({
+  kind,
+  namespace: metadata?.namespace ?? '',
+  name: metadata?.name ?? '',
+  ...(sharingHelps && { fieldPath: 'metadata.annotations' }),
+});
 
 /** Gateway API prescribes how the routes that a Gateway admits are merged, whatever their namespaces. */
 export const haveSameGateway = (a: Route, b: Route): boolean =>

@@ -400,9 +400,10 @@ export class Router {
     const own = local.map((problem) => ({ ...problem, message: `node ${nodeName}: ${problem.message}` }));
     const current = new Set<string>();
     const problems = [...common, ...(isMergeTold ? [] : merged.problems), ...own];
-    for (const { owner, reason, message } of withoutUsedCertificates(problems, merged.certificates)) {
+    for (const { owner, reason, message, rival } of withoutUsedCertificates(problems, merged.certificates)) {
       const key = `${ownerKey(owner)} ${owner.metadata?.uid} ${reason} ${message}`;
-      if (!this.#told.has(key) && !current.has(key)) this.#recorder.event(owner, 'Warning', reason, message);
+      if (!this.#told.has(key) && !current.has(key))
+        this.#recorder.event(owner, 'Warning', reason, message, rival && { related: rival });
       current.add(key);
     }
     this.#told = current;

@@ -2,6 +2,7 @@
 
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { timeOf } from '../apimachinery/time.ts';
+import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { SafeRegex } from './regex.ts';
 import type { Script } from './script.ts';
 
@@ -54,6 +55,8 @@ export interface Problem {
   readonly owner: Owner;
   readonly reason: string;
   readonly message: string;
+  /** The event's related object. */
+  readonly rival?: ObjectReference;
   /** Set if the message says that this certificate is not used for this host. */
   readonly unused?: Socket & Pick<Certificate, 'pem'> & { readonly host: string };
 }

@@ -9,6 +9,7 @@
 import { socketName } from './encoding.ts';
 import {
   areSameTenant,
+  asRival,
   haveSameGateway,
   nameOf,
   namespaceOf,
@@ -126,7 +127,7 @@ function problemsOf(newer: Claim, decision: Decision): Problem[] {
   const conflict = ({ route: older }: Claim, what: string, sharingHelps: boolean): Problem => {
     const advice = sharingHelps ? sharingAdvice(older, newer.route) : 'Use another host or path, or remove it there';
     const message = `${nameOf(older.owner)} already serves ${what} of host ${host.replace('+', '*')}. ${advice}`;
-    return { owner, reason: 'PathConflict', message };
+    return { owner, reason: 'PathConflict', message, rival: asRival(older.owner, sharingHelps) };
   };
   if ('refusedBy' in decision) return [conflict(decision.refusedBy, textOf(path), decision.sharingHelps)];
   const older = decision.narrowedBy.find((one) => startAlike(one, newer));

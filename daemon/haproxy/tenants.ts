@@ -1,7 +1,7 @@
 /** Merges the routings of Ingresses and Gateways, so that no namespace gets another's requests or replaces its certificates. */
 
 import { beforeUpgrade } from './host-record.ts';
-import { areSameTenant, nameOf, namespaceOf, sharesWith, sharingAdvice } from './host-sharing.ts';
+import { areSameTenant, asRival, nameOf, namespaceOf, sharesWith, sharingAdvice } from './host-sharing.ts';
 import {
   bySeniority,
   type Certificate,
@@ -53,7 +53,8 @@ function ownCertificates(
       const wildcard = objectingWildcard({ ...certificate, host }, tenant, first, sites);
       if (wildcard && !sites.get(key)?.some(({ admittedBy }) => admittedBy === namespaceOf(tenant))) {
         const message = `its certificate is not used for host ${host}, which ${nameOf(wildcard.owner)} had first. ${sharingAdvice(wildcard, tenant)}`;
-        problems.push({ owner, reason: 'HostConflict', message, unused: { ...certificate, host } });
+        const rival = asRival(wildcard.owner, true);
+        problems.push({ owner, reason: 'HostConflict', message, rival, unused: { ...certificate, host } });
         return false;
       }
       if (owner.kind === 'Ingress' && first.owner.kind === 'Ingress') return true;
@@ -65,6 +66,7 @@ function ownCertificates(
         owner,
         reason: 'HostConflict',
         message: `its certificate is not used for host ${host}, which ${nameOf(first.owner)} had first`,
+        rival: asRival(first.owner, false),
         unused: { ...certificate, host },
       });
       return false;

@@ -2,9 +2,7 @@ import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { ExecRequest } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { requestsAfter } from '../../client/requests.ts';
 import type { ControlClient } from '../../client/services.ts';
-
-/** The OCI runtime's text, which the CRI passes on without a code. */
-const noProgramText = /executable file.* not found/;
+import { messagePatterns } from '../message-patterns.ts';
 
 const execTimeoutMs = 10_000;
 const maxOutputBytes = 8 << 20;
@@ -34,7 +32,7 @@ export async function execIn(client: ControlClient, { metadata, spec }: Pod, com
     if (response?.$case !== 'exit') continue;
     const { code, message } = response.value;
     if (message === '') return { code, ...output };
-    throw new Error(noProgramText.test(message) ? `its image has no ${command[0]}` : message);
+    throw new Error(messagePatterns.runtime.noProgram.test(message) ? `its image has no ${command[0]}` : message);
   }
   throw new Error(`${command[0]} did not end`);
 }

@@ -6,10 +6,8 @@ import type { PortForwardRequest } from '../../../proto/generated/balsa/control/
 import { requestsAfter } from '../../client/requests.ts';
 import type { ControlClient } from '../../client/services.ts';
 import type { ListeningPort } from '../facts.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { execIn } from './exec.ts';
-
-/** The container runtime's text: a forwarded connection fails without a code. */
-const refusedText = /inside namespace.*connection refused/s;
 
 /** A forwarded connection reports a refusal, but not its success. */
 const refusalTimeoutMs = 2_000;
@@ -32,7 +30,7 @@ export async function acceptsConnection(client: ControlClient, { metadata }: Pod
     return true;
   } catch (error) {
     if (hasStatus(error, grpcStatus.deadlineExceeded)) return true;
-    if (refusedText.test(errorMessage(error))) return false;
+    if (messagePatterns.runtime.refused.test(errorMessage(error))) return false;
     throw error;
   }
 }

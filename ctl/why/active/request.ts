@@ -10,9 +10,7 @@ import { openRequest } from '../../../daemon/transport/http/client.ts';
 import type { PortForwardRequest } from '../../../proto/generated/balsa/control/v1/control.ts';
 import { requestsAfter } from '../../client/requests.ts';
 import type { ControlClient } from '../../client/services.ts';
-
-/** The container runtime's text: a forwarded connection fails without a code. */
-const hungUpText = /reset by peer|broken pipe/;
+import { messagePatterns } from '../message-patterns.ts';
 
 const connectTimeoutMs = 3_000;
 const responseTimeoutMs = 5_000;
@@ -98,6 +96,6 @@ export async function requestPod(client: ControlClient, { metadata }: Pod, port:
   const reply = await requestOver(connection, url);
   const failure = reply.status === undefined && reply.certificate === undefined ? broken : undefined;
   over.abort();
-  if (failure !== undefined && !hungUpText.test(failure.message)) throw failure;
+  if (failure !== undefined && !messagePatterns.runtime.hungUp.test(failure.message)) throw failure;
   return reply;
 }

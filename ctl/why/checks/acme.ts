@@ -5,7 +5,6 @@ import {
   certificateEvents,
   certManagerAnnotationOf,
   retryAnnotation,
-  secretPrefix,
   serverAnnotation,
 } from '../../../daemon/apimachinery/balsa/acme.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
@@ -16,24 +15,28 @@ import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { annotateCommand } from '../remedies.ts';
 import { lastEdited } from '../words.ts';
 import { hasCertificate } from './cert-manager.ts';
 
-/** By version, since an order and its end may fall into the same second. */
+/** An event that does not name its Secret may be about this one. By version, since an order and its end may fall into the same second. */
 const newestEvent = (owner: KubernetesObject, name: string, facts: Facts): Event | undefined =>
   facts
     .events(owner)
     .filter(
-      ({ reason = '', message }) => Object.hasOwn(certificateEvents, reason) && message?.includes(secretPrefix(name)),
+      ({ reason = '', related }) =>
+        Object.hasOwn(certificateEvents, reason) && (!related || (related.name ?? '') === name),
     )
     .sort((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion))[0];
 
 const orderAdvice: Advice = [
-  [/rate.?limit|too many/i, "request no more certificates for these hosts until the CA's limit has passed"],
-  [/\bCAA\b/, "allow the CA in the domain's CAA record"],
-  [/cannot validate/, "point the host's public DNS records at the nodes, and open port 80 to the internet"],
-  [/^/, 'let the servers reach the CA, and check the settings acme-server and acme-email'],
+  [messagePatterns.acme.rateLimited, "request no more certificates for these hosts until the CA's limit has passed"],
+  [messagePatterns.acme.caa, "allow the CA in the domain's CAA record"],
+  [
+    /^/,
+    'if the CA cannot validate a host, point its public DNS records at the nodes, and open port 80 to the internet; otherwise let the servers reach the CA, and check the settings acme-server and acme-email',
+  ],
 ];
 
 /** A Secret that is missing or has expired without an event: nothing works on it. */
@@ -69,6 +72,7 @@ export function checkIssuance(
   const isUnusable = secret === null || (secret !== undefined && typeof readTlsSecret(secret) === 'string');
   const subject = `its certificate ${name}`.trim();
   if (event === undefined) return name === '' ? undefined : unattended(owner, subject, secret, facts.now);
+  if (!event.related) return undefined;
   const findings: Partial<Record<CertificateReason, Omit<Cause, 'id'>>> = {
     CertificateOrdered: { level: isUnusable ? 'waiting' : 'note', summary: `${subject} is being issued` },
     CertificateFailed: {

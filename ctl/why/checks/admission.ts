@@ -1,3 +1,4 @@
+import { type RefusalReason, refusalOf } from '../../../daemon/apimachinery/balsa/own-refusals.ts';
 import { milliOf } from '../../../daemon/apimachinery/quantity.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { ResourceQuota } from '../../../daemon/apimachinery/types/core-v1.ts';
@@ -16,6 +17,7 @@ import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import { type Cause, type CauseId, isFault } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { createCommand } from '../remedies.ts';
 import { type Found, findingsOf, type Walk } from '../walk.ts';
@@ -31,13 +33,15 @@ interface Refused {
 
 const fault = (finding: Omit<Cause, 'level'>): Cause => ({ ...finding, level: 'down' });
 
+const texts = messagePatterns.refusal;
+
 const createAdvice: Advice = [
-  [/no PriorityClass/, 'create that PriorityClass, or remove priorityClassName'],
-  [/RuntimeClass/, 'create that RuntimeClass, or remove runtimeClassName'],
-  [/must be no more than 63/, 'create the workload again with a shorter name'],
-  [/less than or equal to \S+ limit/, "set a limit of at least the request: a LimitRange's default is lower"],
-  [/already exists/, 'delete the object that has this name, or rename the workload'],
-  [/^/, 'change or remove the quoted field in the pod template'],
+  [texts.noPriorityClass, 'create that PriorityClass, or remove priorityClassName'],
+  [texts.noRuntimeClass, 'create that RuntimeClass, or remove runtimeClassName'],
+  [texts.longName, 'create the workload again with a shorter name'],
+  [texts.requestAboveLimit, "set a limit of at least the request: a LimitRange's default is lower"],
+  [texts.nameTaken, 'delete the object that has this name, or rename the workload'],
+  [/^/, 'remove the quoted obstacle; if it is a field of the pod template, change or remove that'],
 ];
 
 const quiet = { quiet: true };
@@ -59,7 +63,7 @@ function webhookDown({ parts: [name = '', error = ''], walk: { facts, follow } }
     fault({
       id: 'WebhookDown',
       summary: `the admission webhook ${name} does not answer, which blocks new pods`,
-      evidence: [...gone, error.replace(/^failed to call webhook: /, '')],
+      evidence: [...gone, error],
       next: "bring the webhook's server back; only if it was uninstalled, delete its configuration",
       // Whether the webhook was uninstalled cannot be told from here, and its configuration may guard the cluster.
       command: configuration && commandFor(configuration, 'balsactl describe', shortName(configuration)),
@@ -73,25 +77,41 @@ const ofTemplate =
   (id: CauseId, words: (first: string, namespace: string, facts: Facts) => [summary: string, next: string]) =>
   ({ owner, parts, walk }: Refused): Cause => {
     const [summary, next] = words(parts[0] ?? '', owner.metadata?.namespace ?? '', walk.facts);
-    const evidence = id === 'PodSecurity' ? parts.at(-1)?.split(/(?<=\)), /) : parts.slice(-1);
+    const evidence = id === 'PodSecurity' ? parts.at(-1)?.split(texts.betweenViolations) : parts.slice(-1);
     return fault({ id, summary, evidence, ...changeTemplate(owner, walk, next) });
   };
+
+const deniedBy = (who: (first: string) => string) =>
+  ofTemplate('AdmissionDenied', (first, namespace) => [
+    `${who(first)} denies its pods`,
+    `make the pod template meet the quoted rule, or exempt namespace ${namespace} from it`,
+  ]);
+
+/** The parts are the plugin's name and the message. */
+const ownRefusals: Readonly<Record<RefusalReason, (refused: Refused) => Found>> = {
+  StorageLimitReached: ({ parts }) =>
+    fault({
+      id: 'CreateFailed',
+      summary: "the cluster's storage limit is reached, so it gets no more pods",
+      evidence: parts.slice(1),
+      next: 'make room as the message says',
+      command: 'balsactl status',
+    }),
+  PluginFailed: ({ parts: [name, error = ''] }) =>
+    fault({
+      id: 'PluginFailed',
+      summary: `the admission plugin ${name} fails, which blocks new pods`,
+      evidence: [error],
+      next: `correct the plugin's code, or delete its file from --plugin-dir (if no server has one: balsactl plugin remove ${name}); see where it fails`,
+      command: 'balsactl plugin list',
+    }),
+  PluginDenied: deniedBy((name) => `the plugin ${name}`),
+};
 
 /** By the API's answer to the controller that tried to create a pod. */
 const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
   [
-    /(the cluster's storage limit .*?); (.*)/s,
-    ({ parts: [reached = '', remedy] }) =>
-      fault({
-        id: 'CreateFailed',
-        summary: "the cluster's storage limit is reached, so it gets no more pods",
-        evidence: [reached],
-        next: remedy,
-        command: 'balsactl status',
-      }),
-  ],
-  [
-    /exceeded quota: ([^,]+), (.*)/s,
+    texts.quotaExceeded,
     ({ owner, parts: [name, figures = ''] }) =>
       fault({
         id: 'Quota',
@@ -102,50 +122,30 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
       }),
   ],
   [
-    /failed quota: ([^:]+): (.*)/s,
+    texts.quotaNeedsResources,
     ofTemplate('Quota', (name) => [
       `ResourceQuota ${name} refuses pods that do not state their resources`,
       'set these in the pod template, or give the namespace a LimitRange with defaults',
     ]),
   ],
   [
-    /((?:(?:minimum|maximum) \S+ usage|\S+ max limit to request ratio) per .*?)\]?$/s,
+    texts.limitRange,
     ofTemplate('LimitRange', (_, namespace, facts) => [
       `LimitRange ${some(namesOf(facts, limitranges, namespace)) || 'of the namespace'} refuses its pods`,
       "bring the pod template's resources within the range",
     ]),
   ],
   [
-    /violates PodSecurity "([^"]+)": (.*)/s,
+    texts.podSecurity,
     ofTemplate('PodSecurity', (level, namespace) => [
       `its pods violate the Pod Security level ${level} of namespace ${namespace}`,
       "change the pod template as listed, or the namespace's label pod-security.kubernetes.io/enforce",
     ]),
   ],
-  [/failed calling webhook "([^"]+)": (.*)/s, webhookDown],
+  [texts.webhookDown, webhookDown],
+  [texts.denied, deniedBy((who) => who.replace(/["']/g, '').replace(/^[a-z]/, 'the $&'))],
   [
-    /plug-in "([^"]+)" failed: (.*)/s,
-    ({ parts: [name, error = ''] }) =>
-      fault({
-        id: 'PluginFailed',
-        summary: `the admission plugin ${name} fails, which blocks new pods`,
-        evidence: [error],
-        next: `correct the plugin's code, or delete its file from --plugin-dir (if no server has one: balsactl plugin remove ${name}); see where it fails`,
-        command: 'balsactl plugin list',
-      }),
-  ],
-  [
-    /((?:admission webhook|plug-in) "[^"]+"|\w*[pP]olicy '[^']+').*? denied (?:the )?request:? ?(.*)/s,
-    ofTemplate('AdmissionDenied', (who, namespace) => [
-      `${who
-        .replace(/["']/g, '')
-        .replace('plug-in', 'plugin')
-        .replace(/^[a-z]/, 'the $&')} denies its pods`,
-      `make the pod template meet the quoted rule, or exempt namespace ${namespace} from it`,
-    ]),
-  ],
-  [
-    /serviceaccount "([^"]+)" not found/,
+    texts.noServiceAccount,
     ({ owner, parts: [name = ''], walk }) => {
       const { facts } = walk;
       const namespace = owner.metadata?.namespace;
@@ -153,6 +153,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
       const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name } };
       return fault({
         id: 'MissingServiceAccount',
+        missing: { kind: 'ServiceAccount', name },
         summary: `ServiceAccount ${name} does not exist${hint}`,
         ...(hint
           ? changeTemplate(owner, walk, 'correct serviceAccountName')
@@ -164,7 +165,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
     },
   ],
   [
-    /^(?:Error creating(?: job)?: )?(?:pods? "[^"]*" is forbidden: )?(.*)/s,
+    texts.any,
     ofTemplate('CreateFailed', (message) => [
       'the API refuses the objects that it creates',
       adviceFor(createAdvice, message)!,
@@ -183,31 +184,32 @@ function fitsQuota({ status }: ResourceQuota, requested: string): boolean {
 /** A controller backs off for minutes, so its last error can outlive the obstacle. Each row tells whether that is gone. */
 const lifted: readonly (readonly [RegExp, (parts: readonly string[], namespace: string, facts: Facts) => unknown])[] = [
   [
-    /(?:exceeded|failed) quota: ([^,:]+)(?:, requested: (\S+),)?/,
+    texts.quotaAndRequest,
     ([name = '', requested], namespace, facts) => {
       const quota = facts.get(resourcequotas, namespace, name, quiet);
       return quota === null || (quota && requested && fitsQuota(quota, requested));
     },
   ],
-  [/ (?:usage|ratio) per /, (_, namespace, facts) => facts.list(limitranges, { namespace, ...quiet })?.length === 0],
+  [texts.limitRange, (_, namespace, facts) => facts.list(limitranges, { namespace, ...quiet })?.length === 0],
   [
-    /violates PodSecurity "(\w+)/,
-    ([level], namespace, facts) => {
+    texts.podSecurity,
+    ([levelAndVersion = ''], namespace, facts) => {
+      const [level] = levelAndVersion.split(':');
       const labels = facts.get(namespaces, undefined, namespace, quiet)?.metadata.labels;
       const enforced = labels?.['pod-security.kubernetes.io/enforce'] ?? level;
       // The controller's next attempt shows whether the pods meet another level. A supposed cluster makes no attempt.
       return facts.isSupposed ? enforced === 'privileged' : enforced !== level;
     },
   ],
-  [/webhook "([^"]+)"/, ([name], _, facts) => configurationOf(name, facts) === null],
+  [texts.webhook, ([name], _, facts) => configurationOf(name, facts) === null],
   [
-    /ValidatingAdmissionPolicy '([^']+)' with binding '([^']+)'/,
+    texts.policyAndBinding,
     ([policy = '', binding = ''], _, facts) =>
       facts.get(validatingadmissionpolicies, undefined, policy, quiet) === null ||
       facts.get(validatingadmissionpolicybindings, undefined, binding, quiet) === null,
   ],
   [
-    /serviceaccount "([^"]+)" not found/,
+    texts.noServiceAccount,
     // A new namespace gets its default ServiceAccount in a moment.
     ([name = ''], namespace, facts) => name === 'default' || facts.get(serviceaccounts, namespace, name, quiet),
   ],
@@ -215,6 +217,11 @@ const lifted: readonly (readonly [RegExp, (parts: readonly string[], namespace: 
 
 /** Explains the message with which the API refused a controller. */
 export function explainRefusal(owner: KubernetesObject, message: string, walk: Walk): readonly Cause[] {
+  const event = walk.facts.events(owner).find((one) => one.reason === 'FailedCreate' && one.message?.endsWith(message));
+  const { reason = '', field = '', message: words = '' } = refusalOf(event) ?? {};
+  const explainOwn = own(ownRefusals, reason);
+  if (explainOwn) return findingsOf(explainOwn({ owner, parts: [field, words], walk }));
+
   const [obstacle, isGone] = lifted.find(([row]) => row.test(message)) ?? [];
   if (isGone?.(obstacle!.exec(message)!.slice(1), owner.metadata?.namespace ?? '', walk.facts)) {
     const summary = 'its pods are no longer refused, and its controller will try again';

@@ -1,15 +1,17 @@
 import { isPodActive } from '../../../daemon/apimachinery/conditions.ts';
-import type { PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { Event, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import {
   persistentvolumeclaims,
   persistentvolumes,
   pods,
   storageclasses,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import { noProvisioner } from '../../../daemon/apimachinery/volume-match.ts';
 import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
-import { type Advice, adviceFor } from '../advice.ts';
+import { localPathProvisioner } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { type Cause, isFault, isMild } from '../explanation.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
 import { commandFor, since, some } from '../words.ts';
@@ -17,20 +19,18 @@ import { checkClaimSpace } from './health-rules.ts';
 import { checkBoundVolume } from './missing-volume.ts';
 import { checkCandidates, checkUnusedVolume, freeInOtherClasses } from './volume.ts';
 
-const bindingAdvice: Advice = [
-  [/already bound/, "name another volume; if that one's claim is deleted, remove the uid from its claimRef"],
-  [/Cannot bind/, "create the claim again with the volume's size, access modes and storageClassName"],
-  [/no-provisioner/, "create a PersistentVolume of the claim's class, size and access modes"],
-  [/first consumer/, 'create the class again with volumeBindingMode: WaitForFirstConsumer'],
-  [
-    /ReadWriteOnce|ReadWriteMany/,
-    'create the claim again with ReadWriteOnce, or with a class of shared storage such as NFS',
-  ],
-  [
-    /CSI driver|another StorageClass|not found/,
-    'create the claim again with a storageClassName whose provisioner is installed and offers this',
-  ],
-];
+function bindingAdvice({ reason, message = '' }: Event, name = '', provisioner = 'of its class'): string {
+  if (reason === 'FailedBinding')
+    return "name another volume; if that one's claim is deleted, remove the uid from its claimRef";
+  if (reason === 'VolumeMismatch')
+    return "create the claim again with the volume's size, access modes and storageClassName";
+  if (provisioner === noProvisioner) return "create a PersistentVolume of the claim's class, size and access modes";
+  if (provisioner.startsWith('kubernetes.io/') || provisioner === localPathProvisioner)
+    return 'correct what the message names, or create the claim again with a storageClassName whose provisioner offers this';
+  if (messagePatterns.accessModes.test(message))
+    return 'create the claim again with ReadWriteOnce, or with a class of shared storage such as NFS';
+  return `search the log of the provisioner ${provisioner} for ${name}, and check the class's parameters`;
+}
 
 type Claim = PersistentVolumeClaim;
 
@@ -59,6 +59,7 @@ const missingClass: Check<Claim> = ({ spec: { storageClassName: name, volumeName
   const classes = namesOf(facts, storageclasses);
   return {
     id: 'MissingStorageClass',
+    missing: { kind: 'StorageClass', name },
     level: 'down',
     summary: `StorageClass ${name} does not exist${didYouMean(name, classes)}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
@@ -98,12 +99,14 @@ const unbound: Check<Claim> = (claim, { facts }) => {
       level: 'down',
       summary: 'it gets no volume',
       evidence: [event.message ?? '', ...freeInOtherClasses(claim, facts)],
-      next:
-        adviceFor(bindingAdvice, event.message ?? '') ??
-        `search the log of the provisioner ${storageClass?.provisioner ?? 'of its class'} for ${claim.metadata.name}, and check the class's parameters`,
+      next: bindingAdvice(
+        event,
+        claim.metadata.name,
+        claim.metadata.annotations?.['volume.kubernetes.io/storage-provisioner'] ?? storageClass?.provisioner,
+      ),
     };
   if (storageClass === undefined) return undefined;
-  if (storageClass === null || storageClass.provisioner === 'kubernetes.io/no-provisioner')
+  if (storageClass === null || storageClass.provisioner === noProvisioner)
     return {
       ...found,
       level: levelAfter(waited, graceMs.binding),
@@ -150,6 +153,7 @@ export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
     if (!pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name)) return [];
     return {
       id: 'MissingClaim',
+      missing: { kind: 'PersistentVolumeClaim', name },
       level: 'down',
       summary: `PersistentVolumeClaim ${name} does not exist${didYouMean(name, namesOf(facts, persistentvolumeclaims, namespace))}`,
       evidence: inOtherNamespaces(facts, persistentvolumeclaims, name),

@@ -2,15 +2,13 @@ import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import type { Facts } from '../facts.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { inOtherNamespaces } from '../near-miss.ts';
 import type { Check } from '../walk.ts';
 import { eventOf, type Subject } from './container-subject.ts';
 import { diagnosisText, remedyStep, unexplained } from './diagnosis.ts';
 import { withRegistryService } from './node-clients.ts';
 import { changeTemplate } from './pod-owner.ts';
-
-/** The kubelet's texts, as in Kubernetes. They choose which message is quoted. */
-const texts = { withPullError: /ErrImagePull: /, pullEvent: /^Failed to pull/ };
 
 const strayPullSecrets = ({ metadata, spec }: Pod, facts: Facts): string[] =>
   (spec.imagePullSecrets ?? []).flatMap(({ name = '' }) =>
@@ -23,9 +21,9 @@ export const imagePull: Check<Subject> = (subject, walk) => {
   const { pod, spec, status, title } = subject;
   const { reason = '', message = '' } = status.state?.waiting ?? {};
   if (!/Image|RegistryUnavailable/.test(reason)) return undefined;
-  const told = texts.withPullError.test(message) || reason !== 'ImagePullBackOff';
-  const said = told ? message : (eventOf(subject, walk, 'Failed', texts.pullEvent)?.message ?? message);
-  const error = said.replace(/^.*(ErrImagePull: |rpc error: code = \w+ desc = )/, '');
+  const told = messagePatterns.pull.withError.test(message) || reason !== 'ImagePullBackOff';
+  const said = told ? message : (eventOf(subject, walk, 'Failed', messagePatterns.pull.event)?.message ?? message);
+  const error = said.replace(messagePatterns.pull.beforeError, '');
   const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
   const evidence = [error, secrets?.message ?? '', ...strayPullSecrets(pod, walk.facts)];
   const found = { id: 'ImagePull', level: 'down', evidence } as const;

@@ -11,6 +11,7 @@ import { isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
 import { isWarmingUp } from '../../../daemon/health/rules/progress.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import type { Cause, CauseId, Step } from '../explanation.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { explainRunning } from '../output/index.ts';
 import type { Check, Walk } from '../walk.ts';
 import { age, since, some } from '../words.ts';
@@ -62,9 +63,9 @@ function probeText({ pod, spec }: Subject, field: ProbeField, diagnosis: Diagnos
 }
 
 function lastOutput(subject: Subject, walk: Walk, field: ProbeField): string[] {
-  const event = eventOf(subject, walk, 'Unhealthy', new RegExp(`^${probes[field].kind} probe`, 'i'));
+  const event = eventOf(subject, walk, 'Unhealthy', messagePatterns.probe[field].failed);
   if (event === undefined) return [];
-  const output = (event.message ?? '').replace(/^\w+ probe (failed|errored[^:]*): ?/, '').trim();
+  const output = (event.message ?? '').replace(messagePatterns.probe.beforeOutput, '').trim();
   return [`last output, ${age(new Date(lastSeen(event)).toISOString(), walk.facts)} ago: ${output || '(none)'}`];
 }
 
@@ -130,7 +131,7 @@ function killerOf(subject: Subject, walk: Walk, run: ContainerStateTerminated): 
   // Repeated events are throttled, so a run that ended as killed ones do may have none of its own.
   const slackMs = [0, 137, 143].includes(run.exitCode) ? stableMs : 0;
   const field = (['startupProbe', 'livenessProbe'] as const).find((one) => {
-    const killing = eventOf(subject, walk, 'Killing', new RegExp(`failed ${probes[one].kind} probe`));
+    const killing = eventOf(subject, walk, 'Killing', messagePatterns.probe[one].killed);
     return killing !== undefined && lastSeen(killing) >= Date.parse(run.startedAt ?? '') - slackMs;
   });
   return field && [field];

@@ -11,6 +11,7 @@ import {
   secrets,
   services,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import { shareAnnotation } from '../../../daemon/haproxy/host-sharing.ts';
 import { readHostRecord } from '../../../daemon/ingress/host-owners.ts';
 import { ingressRouting } from '../../../daemon/ingress/routing.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
@@ -31,15 +32,9 @@ function hasSamePolicies(_: Ingress, { facts }: Walk, event: Event): boolean {
   return policies === undefined || (policies.length > 0 && policies.every((one) => lastEdited(one) <= lastSeen(event)));
 }
 
-/** The texts of Balsa's event, which alone names the conflicting route. They decide only whether the event is still shown. */
-const conflictTexts = {
-  route: /\b(Ingress|Gateway|[A-Z]+Route) ([^/ ]+)\/(\S+)/,
-  annotation: /(balsa\.io\/[\w-]+)=/,
-};
-
-function sharesHost(ingress: Ingress, { facts }: Walk, { message = '' }: Event): boolean {
-  const [, kind, namespace = '', name] = conflictTexts.route.exec(message) ?? [];
-  const sharing = conflictTexts.annotation.exec(message)?.[1];
+function sharesHost(ingress: Ingress, { facts }: Walk, { related }: Event): boolean {
+  const { kind, namespace = '', name, fieldPath } = related ?? {};
+  const sharing = fieldPath && shareAnnotation;
   if (kind !== undefined && (kind !== 'Ingress' || sharing)) {
     const rivals: readonly KubernetesObject[] | undefined =
       kind === 'Ingress'

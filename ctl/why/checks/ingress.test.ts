@@ -9,37 +9,37 @@ const ingress = {
   status: { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } },
 };
 
-function isRejected(reason: string, message: string, objects: object[]): boolean {
-  const events = () => [{ metadata: {}, reason, message, lastTimestamp: '2026-01-02T00:00:00Z' }];
+function isRejected(reason: string, related: object | undefined, objects: object[]): boolean {
+  const events = () => [{ metadata: {}, reason, related, lastTimestamp: '2026-01-02T00:00:00Z' }];
   const facts = { events, list: () => objects, listByName: () => objects };
   return [checkIngress(ingress, { facts }) ?? []].flat().some(({ id }) => id === 'RouteRejected');
 }
 
 t.test('a denied backend counts until a NetworkPolicy is edited', async (t) => {
   const editedOn = (time: string) => [{ metadata: { managedFields: [{ time }] } }];
-  t.ok(isRejected('DeniedByNetworkPolicy', '', editedOn('2026-01-01')));
-  t.notOk(isRejected('DeniedByNetworkPolicy', '', editedOn('2026-01-03')));
-  t.notOk(isRejected('DeniedByNetworkPolicy', '', []));
+  t.ok(isRejected('DeniedByNetworkPolicy', undefined, editedOn('2026-01-01')));
+  t.notOk(isRejected('DeniedByNetworkPolicy', undefined, editedOn('2026-01-03')));
+  t.notOk(isRejected('DeniedByNetworkPolicy', undefined, []));
 });
 
 t.test('a conflict with a route counts while the route exists', async (t) => {
-  const message = 'node one: HTTPRoute a/shop already serves / of host x';
-  t.ok(isRejected('PathConflict', message, [{ metadata: { name: 'shop' } }]));
-  t.notOk(isRejected('PathConflict', message, []));
+  const rival = { kind: 'HTTPRoute', namespace: 'a', name: 'shop' };
+  t.ok(isRejected('PathConflict', rival, [{ metadata: { name: 'shop' } }]));
+  t.notOk(isRejected('PathConflict', rival, []));
 });
 
 t.test('a conflict with a wildcard counts until the host is shared', async (t) => {
   const key = 'balsa.io/share-hosts-with';
-  const message = `Ingress a/shop already serves / of host x.y. To share the host: kubectl annotate ${key}=b`;
+  const rival = { kind: 'Ingress', namespace: 'a', name: 'shop', fieldPath: 'metadata.annotations' };
   const sharing = (names: string) => [{ metadata: { name: 'shop', annotations: { [key]: names } } }];
-  t.ok(isRejected('PathConflict', message, sharing('c')));
-  t.notOk(isRejected('PathConflict', message, sharing('c,b')));
+  t.ok(isRejected('PathConflict', rival, sharing('c')));
+  t.notOk(isRejected('PathConflict', rival, sharing('c,b')));
 });
 
 t.test("a missing TLS Secret is cert-manager's to explain if a Certificate names it", async (t) => {
   const issuer = { 'cert-manager.io/cluster-issuer': 'acme' };
   const both = { ...issuer, 'kubernetes.io/tls-acme': 'true' };
-  const left = { metadata: {}, reason: 'CertificateNotManaged', message: 'secret tls: it is left to cert-manager' };
+  const left = { metadata: {}, reason: 'CertificateNotManaged', related: { kind: 'Secret', name: 'tls' } };
   const stepFor = (annotations: object, secretNames: string[] | undefined): string => {
     const facts = {
       events: () => (annotations === both ? [left] : []),

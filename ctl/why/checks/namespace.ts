@@ -5,6 +5,7 @@ import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { graceMs } from '../../../daemon/health/rules/progress.ts';
 import type { Cause } from '../explanation.ts';
 import { customResource, type Facts } from '../facts.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
 import { since } from '../words.ts';
 import { checkFinalizers } from './finalizers.ts';
@@ -51,12 +52,9 @@ const brokenContents: Check<Namespace> = ({ metadata }, { facts, follow }) => {
 
 const trueConditions = ({ status }: Namespace) => status?.conditions?.filter((one) => one.status === 'True') ?? [];
 
-/** Kubernetes' text: only the condition's message names the resources that remain. */
-const remainingText = /(\S+?)\.? has \d+ resource/g;
-
 const remainingContent: Check<Namespace> = (namespace, { facts, follow }) => {
   const message = trueConditions(namespace).find(({ type }) => type === 'NamespaceContentRemaining')?.message ?? '';
-  return [...message.matchAll(remainingText)]
+  return [...message.matchAll(messagePatterns.remainingResources)]
     .flatMap(([, resource = '']) => facts.listByName(resource, namespace.metadata.name ?? '') ?? [])
     .filter(({ metadata }) => metadata?.deletionTimestamp)
     .flatMap(follow);

@@ -1,4 +1,8 @@
-import { componentsCondition } from '../../../daemon/apimachinery/balsa/component-report.ts';
+import {
+  componentReportOf,
+  componentsCondition,
+  failuresIn,
+} from '../../../daemon/apimachinery/balsa/component-report.ts';
 import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import { controlPlaneLabel } from '../../../daemon/apimachinery/node-roles.ts';
@@ -10,7 +14,6 @@ import { nodeProblems, readinessWord } from '../../../daemon/health/rules/node-c
 import { flappingOf } from '../../../daemon/health/rules/node-warnings.ts';
 import { isSilentOrNotReady } from '../../../daemon/health/rules/pod-trouble.ts';
 import { isMissed, isOffOnPurpose } from '../../../daemon/health/rules/workloads.ts';
-import { diskAdvice } from '../../../daemon/lib/disk-health.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';
@@ -89,8 +92,8 @@ const words: Readonly<Record<string, Words>> = {
 };
 
 /** Such a disk is not short of space, and the component `disks` reports it. */
-const isFailingDisk = (type: string, message: string): boolean =>
-  type === 'DiskPressure' && message.endsWith(diskAdvice);
+const isFailingDisk = (type: string, node: Node): boolean =>
+  type === 'DiskPressure' && failuresIn(componentReportOf(node)).some(({ name }) => name === 'disks');
 
 const problems: Check<Node> = (node, walk) => {
   const { facts, start } = walk;
@@ -101,7 +104,7 @@ const problems: Check<Node> = (node, walk) => {
   const isAgent = node.metadata.labels?.[controlPlaneLabel] === undefined;
   const isIntended = isAgent && isSilentOrNotReady(node) && isOffOnPurpose(node, bound?.filter(isMissed));
   return nodeProblems(node, bound)
-    .filter(({ type, message }) => type !== componentsCondition && !isFailingDisk(type, message))
+    .filter(({ type }) => type !== componentsCondition && !isFailingDisk(type, node))
     .map((problem) => {
       const { type, isFault, message, since } = problem;
       const finding: Cause = {

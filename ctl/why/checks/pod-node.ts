@@ -7,7 +7,6 @@ import { localVolumeOf, outlookOf } from '../../losses/lost-node.ts';
 import { asWarning, type Cause, isMild, isTrouble } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';
 import type { Check } from '../walk.ts';
-import { nextStartPrefix } from '../words.ts';
 import { followClaims } from './missing-volume.ts';
 import { checkReferences } from './pod-references.ts';
 
@@ -79,7 +78,8 @@ export const atRisk: Check<Pod> = (pod, walk) => {
       : []),
     ...checkReferences({ ...pod, status: { phase: 'Pending' } }, walk, { optional: true }).map((found) => ({
       ...found,
-      summary: nextStartPrefix + found.summary,
+      summary: `its next start will fail: ${found.summary}`,
+      foretells: found.summary,
     })),
   ].map(asWarning);
 };

@@ -74,6 +74,7 @@ export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Ca
         id,
         level: 'down',
         summary: `${kind} ${source.name} does not exist${hint}`,
+        missing: { kind, name: source.name },
         evidence: [`${user} needs it`, ...inOtherNamespaces(facts, resource, source.name)],
         ...(hint
           ? changeTemplate(pod, walk, 'correct the name')

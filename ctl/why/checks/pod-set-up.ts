@@ -4,6 +4,7 @@ import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import type { CauseId, Step } from '../explanation.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import type { Check } from '../walk.ts';
 import { diagnosisText, remedyStep } from './diagnosis.ts';
 import { withNfsService } from './node-clients.ts';
@@ -26,13 +27,13 @@ const setUpFailures: Readonly<Record<string, readonly [CauseId, string]>> = {
 export const isBeingSetUp = (pod: Pod): boolean =>
   statusesOf(pod).every(({ state }) => /^(ContainerCreating|PodInitializing)$/.test(state?.waiting?.reason ?? ''));
 
-/** Kubernetes' text: every failed attachment has the same reason. */
-const multiAttachText = /^Multi-Attach/;
 const multiAttach = 'stop the pod that has the volume on the other node; give a Deployment the strategy Recreate';
 
 /** The driver's own controller attaches a volume, so the node's log has nothing on it. */
 const attachStep = (message: string): Step => ({
-  next: multiAttachText.test(message) ? multiAttach : "read the logs of the volume's CSI driver and of its attacher",
+  next: messagePatterns.multiAttach.test(message)
+    ? multiAttach
+    : "read the logs of the volume's CSI driver and of its attacher",
 });
 
 export const setUpFailed: Check<Pod> = (pod, walk) => {

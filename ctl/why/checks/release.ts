@@ -15,7 +15,6 @@ import { asWarning, type Cause, isFault, isMild, isRemark, type TracedCause } fr
 import type { Facts } from '../facts.ts';
 import { type Release, releaseNamed, releaseOf } from '../helm-releases.ts';
 import { findingsFor } from '../implausible/doubt.ts';
-import { quotes } from '../settings/log-errors.ts';
 import { type Check, findingsOf, type Walk } from '../walk.ts';
 import { age, commandFor, shortName, since } from '../words.ts';
 
@@ -117,10 +116,11 @@ function withHookOrder(cause: TracedCause, release: Release, facts: Facts): Trac
   const isOfHook = release.hooks.some(
     ({ kind, metadata }) => kind === cause.path[0]?.kind && metadata?.name === cause.path[0]?.name,
   );
+  const { missing } = cause;
   const late =
     isOfHook &&
-    cause.id.startsWith('Missing') &&
-    absentFrom(release, facts).find(({ kind, metadata }) => quotes(cause.summary, `${kind} ${metadata?.name}`));
+    missing &&
+    absentFrom(release, facts).find(({ kind, metadata }) => kind === missing.kind && metadata?.name === missing.name);
   if (!late) return cause;
   return {
     ...cause,

@@ -8,6 +8,7 @@ import { type Refusal, refusalLines, volumeSpaceAdvice } from '../../scheduling/
 import { refusalsOf } from '../../scheduling/simulation.ts';
 import { type Advice, adviceFor } from '../advice.ts';
 import { isFault } from '../explanation.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { patchCommand, uncordonCommand } from '../remedies.ts';
 import { type Check, firstOf } from '../walk.ts';
 import { since, some } from '../words.ts';
@@ -45,14 +46,16 @@ const easiestFirst = (a: Refusal, b: Refusal): number =>
   lacksVolume(a) - lacksVolume(b) ||
   a.objections.length - b.objections.length;
 
+const summaries = messagePatterns.unschedulable;
+
 /** By the scheduler's summary, where the reasons of each node are not known. */
 const summaryAdvice: Advice = [
-  [/no nodes available/, 'join a node with the agent role'],
-  [/volume of enforced size/, volumeSpaceAdvice],
-  [/Insufficient/, "lower the pod's request for the insufficient resource, or add a node"],
-  [/PersistentVolume's node affinity/, 'see with balsactl status whether the node of its volume is down'],
-  [/affinity|selector/, "correct the pod's nodeSelector or affinity, or label a node"],
-  [/taint/, 'if a node is down, bring it back; if its taint was set on purpose, tolerate or remove that'],
+  [summaries.noNodes, 'join a node with the agent role'],
+  [summaries.noStorage, volumeSpaceAdvice],
+  [summaries.insufficient, "lower the pod's request for the insufficient resource, or add a node"],
+  [summaries.volumeAffinity, 'see with balsactl status whether the node of its volume is down'],
+  [summaries.affinity, "correct the pod's nodeSelector or affinity, or label a node"],
+  [summaries.taint, 'if a node is down, bring it back; if its taint was set on purpose, tolerate or remove that'],
   [/^/, 'remove the quoted requirement from the pod, or add a node that meets it'],
 ];
 
@@ -64,7 +67,7 @@ const unschedulable: Check<Pod> = (pod, walk) => {
   if (refusals === undefined)
     return {
       ...found,
-      evidence: [condition.message?.replace(/( no new claims to deallocate,)? preemption: .*/s, '') ?? ''],
+      evidence: [condition.message?.replace(summaries.aboutPreemption, '') ?? ''],
       ...changeTemplate(pod, walk, adviceFor(summaryAdvice, condition.message ?? '')!),
     };
   const sorted = refusals.toSorted(easiestFirst);

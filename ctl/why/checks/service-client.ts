@@ -7,15 +7,13 @@ import { connectFrom } from '../active/connect-from.ts';
 import { type Reply, requestPod } from '../active/request.ts';
 import type { Cause, Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { findingsOf, type Walk } from '../walk.ts';
 import { commandFor, shortName } from '../words.ts';
 import { checkPodPolicies, dnsPolicyAdvice } from './network-policy.ts';
 import { isKnownReady } from './pod-node.ts';
 import { changeTemplate } from './pod-owner.ts';
 import { targetPortIn } from './target-port.ts';
-
-/** The text of the program that connected from within the pod. */
-const refusedText = /refused/i;
 
 export interface Endpoint {
   readonly service: Service;
@@ -107,7 +105,7 @@ function connects(service: Service, { port }: ServicePort, from: Pod, hasPods: b
   if (!failure) return undefined;
   const found = { level: walk.client ? 'down' : 'will-break', evidence: [failure] } as const;
   const { clusterIP } = service.spec;
-  if (clusterIP && !refusedText.test(failure) && failureAt(clusterIP) === null)
+  if (clusterIP && !messagePatterns.connectionRefused.test(failure) && failureAt(clusterIP) === null)
     return {
       ...found,
       id: 'NameNotResolved',

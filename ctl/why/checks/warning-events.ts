@@ -11,12 +11,10 @@ import { lastSeen } from '../../objects/event-rows.ts';
 import { stepForReason } from '../advice.ts';
 import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
+import { messagePatterns } from '../message-patterns.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { count, lastEdited } from '../words.ts';
 import { isJudgedForIngress } from './ingress-problems.ts';
-
-/** Kubernetes' texts, where events of one reason differ in nothing else. */
-const texts = { startupProbe: /^Startup/, readinessProbe: /^Readiness/, conflict: /the object has been modified/ };
 
 /** Longer than the 1000 s that a controller backs off at most. */
 const recentMs = 20 * 60_000;
@@ -38,17 +36,18 @@ const startFailures =
   /^(Failed(Mount|MapVolume|AttachVolume|Binding|CreatePodSandBox|PrepareDynamicResources|Sync)?|BackOff|ErrImageNeverPull|InspectFailed|NetworkNotReady|NodeNotReady)$/;
 
 function isOverForPod(pod: Pod, event: Event): boolean {
+  const { startupProbe, readinessProbe } = messagePatterns.probe;
   const { reason = '', message = '' } = event;
   if (pod.status?.phase === 'Succeeded' || reason === 'FailedScheduling') return true;
   // The checks of a pod tell whether a diagnosis still holds, and whether a shim is still silent.
   if (reason === diagnosisEventReason) return true;
   if (reason === 'OOMKilling') return pod.spec.containers.some(({ name }) => diagnosisOf(pod, 'LimitReached', name));
   if (reason === shimEventReasons.unresponsive) return true;
-  if (reason === 'Unhealthy' && texts.readinessProbe.test(message) && isAtWork(pod)) return true;
+  if (reason === 'Unhealthy' && readinessProbe.failed.test(message) && isAtWork(pod)) return true;
   const isEarly = lastSeen(event) - Date.parse(pod.status?.startTime ?? '') < startUpMs;
   const isOfStart =
     reason === 'Unhealthy'
-      ? texts.startupProbe.test(message) || (texts.readinessProbe.test(message) && isEarly)
+      ? startupProbe.failed.test(message) || (readinessProbe.failed.test(message) && isEarly)
       : startFailures.test(reason);
   // A pod that is not ready has a cause of its own.
   return (
@@ -91,7 +90,7 @@ export const isRecent = (event: Event, { now }: Facts): boolean => now - lastSee
 const timesOf = (event: Event): number => event.series?.count ?? event.count ?? 1;
 
 /** A write that lost a race, which its controller repeats at once. */
-const isLostRace = (event: Event): boolean => timesOf(event) < 3 && texts.conflict.test(event.message ?? '');
+const isLostRace = (event: Event): boolean => timesOf(event) < 3 && messagePatterns.conflict.test(event.message ?? '');
 
 /** The newest recent Warning event of each reason, unless it is known to be over. */
 export function openWarnings(object: KubernetesObject, facts: Facts): Event[] {

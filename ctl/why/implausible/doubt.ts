@@ -22,6 +22,7 @@ export interface Doubt {
   readonly summary: string;
   readonly evidence?: readonly (string | undefined)[];
   readonly next: string;
+  readonly missing?: Cause['missing'];
   /** The object to correct. Default: the one that is checked, or its workload. Null: no editor is offered. */
   readonly object?: KubernetesObject | null | undefined;
 }
@@ -57,9 +58,11 @@ export function findingsFor(
   stepFor: (doubt: Doubt) => Pick<Cause, 'next' | 'command'>,
 ): Cause[] {
   const findings = doubts.flatMap((doubt): Cause[] => {
-    const { id = 'Implausible', summary, evidence = [] } = doubt;
+    const { id = 'Implausible', summary, missing, evidence = [] } = doubt;
     const level = levelOf(doubt, suspicion);
-    return level ? [{ id, level, summary, evidence: evidence.flatMap((line) => line ?? []), ...stepFor(doubt) }] : [];
+    return level
+      ? [{ id, level, summary, missing, evidence: evidence.flatMap((line) => line ?? []), ...stepFor(doubt) }]
+      : [];
   });
   const candidates = [...new Set(doubts.filter(({ weight }) => weight === 'possible').map(({ summary }) => summary))];
   if (suspicion === undefined || candidates.length === 0) return findings;

@@ -1,3 +1,4 @@
+import { withRefusal } from '../../apimachinery/balsa/own-refusals.ts';
 import type {
   AdmissionAnswer,
   AdmissionHookName,
@@ -86,7 +87,10 @@ function replaceFields(target: JsonObject, source: JsonObject | undefined): void
 
 function applyFailurePolicy({ name, failsOpen }: PluginHooks, request: AdmissionRequest, cause: string): undefined {
   // Users' tests and released versions of `balsactl why` match "plug-in" in these messages.
-  if (!failsOpen) throw internalError(`plug-in ${JSON.stringify(name)} failed: ${cause}`);
+  if (!failsOpen) {
+    const error = internalError(`plug-in ${JSON.stringify(name)} failed: ${cause}`);
+    throw withRefusal(error, { reason: 'PluginFailed', field: name, message: cause });
+  }
   request.notes?.annotate(`failed-open.plugins.balsa.io/${name}`, cause);
   return undefined;
 }
@@ -157,7 +161,11 @@ export function typescriptPlugins(registry: () => Registry, loaded: LoadedPlugin
   async function validateBy(plugin: PluginHooks, request: AdmissionRequest, shown: ResourceDescriptor): Promise<void> {
     const reason = (await ask(plugin, 'validate', request, viewOf(request, shown)))?.refusal;
     if (reason !== undefined)
-      throw refusal(request, `plug-in ${JSON.stringify(plugin.name)} denied the request: ${reason}`);
+      throw withRefusal(refusal(request, `plug-in ${JSON.stringify(plugin.name)} denied the request: ${reason}`), {
+        reason: 'PluginDenied',
+        field: plugin.name,
+        message: reason,
+      });
   }
 
   return {

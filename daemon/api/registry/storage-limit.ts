@@ -1,4 +1,5 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { withRefusal } from '../../apimachinery/balsa/own-refusals.ts';
 import { storageLimitCause } from '../../apimachinery/balsa/storage-limit-error.ts';
 import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -132,9 +133,7 @@ export class StorageLimit {
       this.#warnedAt = now;
       this.#logger.warn({ storedBytes: this.#hub.usage.storedBytes }, `writes are refused: ${message}`);
     }
-    const error = forbidden(row.handle, '', message);
-    error.status.details = { ...error.status.details, causes: [{ reason: storageLimitCause, message }] };
-    return error;
+    return withRefusal(forbidden(row.handle, '', message), { reason: storageLimitCause, message });
   }
 
   /** Without figures that change: controllers copy the message into a status, and each new status wakes them. */

@@ -28,6 +28,3 @@ export const certificateEvents = {
 } as const;
 
 export type CertificateReason = keyof typeof certificateEvents;
-
-/** How the message of such an event begins. `name` is empty where the object names no Secret. */
-export const secretPrefix = (name: string): string => (name === '' ? 'no secret: ' : `secret ${name}: `);

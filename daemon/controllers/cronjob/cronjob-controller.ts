@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { refusalDetails } from '../../apimachinery/balsa/own-refusals.ts';
 import { parseSchedule, ScheduleError } from '../../apimachinery/cron/parse-schedule.ts';
 import type { Schedule } from '../../apimachinery/cron/schedule.ts';
 import { canonicalTimeZone } from '../../apimachinery/cron/time-zone.ts';
@@ -227,7 +228,8 @@ class CronJobController {
         // Made just before a crash: all that is missing is our record of it.
         if (isControlledBy(existing, cronJob)) return existing;
       }
-      this.#event(cronJob, 'Warning', 'FailedCreate', `Error creating job: ${errorMessage(error)}`);
+      const message = `Error creating job: ${errorMessage(error)}`;
+      this.#context.event(cronjobs, cronJob, 'Warning', 'FailedCreate', message, refusalDetails(error));
       throw error;
     }
   }

@@ -148,7 +148,8 @@ async function provisionLocalPath(
   const parent = volumesDirectoryIn(chosen.directory) ?? root ?? context.settings.localPathDirectory;
   const volume = localPathVolume(claim, storageClass, parent, type);
   if (volume === undefined) {
-    const message = 'configuration error, no node was specified: the class must wait for the first consumer';
+    const message =
+      'configuration error, no node was specified: the class needs volumeBindingMode: WaitForFirstConsumer';
     context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
     return;
   }

@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { refusalDetails } from '../../apimachinery/balsa/own-refusals.ts';
 import { successorAnnotation } from '../../apimachinery/balsa/successors.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
@@ -51,7 +52,8 @@ export class PodControl {
       return created;
     } catch (error) {
       if (!isNamespaceTerminating(error)) {
-        this.#event(owner, 'Warning', 'FailedCreate', `Error creating: ${errorMessage(error)}`);
+        const message = `Error creating: ${errorMessage(error)}`;
+        this.#context.event(this.#ownerResource, owner, 'Warning', 'FailedCreate', message, refusalDetails(error));
       }
       throw error;
     }
