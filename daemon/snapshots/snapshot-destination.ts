@@ -77,7 +77,7 @@ export class SnapshotDestinations {
       return { directory, password, needsNewSnapshot: own !== undefined && !opens };
     }
 
-    // compat(0.6.0): A schedule that already writes plain snapshots there goes on, because they may be the owner's only
+    // A schedule that already writes plain snapshots there goes on, because they may be the owner's only
     // backup. Any server's snapshot shows that, as servers may share the directory.
     const last = await newest((origin) => isTakenBy(configMap, origin.server, origin));
     const fallback = defaultSnapshotDirectory(dataDir);

@@ -147,7 +147,7 @@ export class SnapshotUploads {
     this.#settled = state;
   }
 
-  /** compat(0.6.0): A schedule that already uploads plain snapshots goes on, because they may be the owner's only backup. */
+  /** A schedule that already uploads plain snapshots goes on, because they may be the owner's only backup. */
   async #hasUploadedPlain(listing: readonly BucketObject[], owner: Owner): Promise<boolean> {
     const own = listing.filter(({ name, size }) => isOwnedBy(owner, name) && hasSnapshotSize(size));
     const newest = own.sort((a, b) => a.name.localeCompare(b.name)).at(-1);
