@@ -6,7 +6,9 @@ plugins:
     opt:
       - esModuleInterop=true
       - importSuffix=.ts
+      # Only definitions and types, so that generated code does not load grpc-js.
       - outputServices=grpc-js
+      - outputClientImpl=false
       - forceLong=bigint
       - env=node
       - useOptionals=messages

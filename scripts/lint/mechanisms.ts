@@ -122,6 +122,11 @@ const mechanisms: readonly Mechanism[] = [
     // proxy-route.ts only replaces the global agent.
     allowed: ['daemon/transport/http/', 'ctl/client/proxy-route.ts'],
   },
+  {
+    bypass: /^@grpc\/grpc-js[:/]/,
+    use: 'daemon/transport/grpc/service-client.ts: callers get promises, one error type and no proxy',
+    allowed: ['daemon/transport/grpc/'],
+  },
 ];
 
 /** Returns the places that go around a mechanism. `files` are relative to `root`. */

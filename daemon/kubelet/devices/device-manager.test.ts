@@ -1,21 +1,21 @@
 import fs, { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { credentials, Server, ServerCredentials, type ServerWritableStream } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type ServerWritableStream } from '@grpc/grpc-js';
 import t from 'tap';
-
 import {
   ContainerAllocateResponse,
   type DevicePluginServer,
   DevicePluginService,
   type Empty,
   type ListAndWatchResponse,
-  RegistrationClient,
+  RegistrationService,
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
+import { connectService } from '../../transport/grpc/service-client.ts';
 import { DeviceAssignments } from './device-assignments.ts';
 import { DeviceManager } from './device-manager.ts';
 
@@ -79,16 +79,8 @@ class FakePlugin {
         (error) => (error === null ? resolve() : reject(error)),
       ),
     );
-    const kubelet = new RegistrationClient(
-      `unix://${join(this.#directory, 'kubelet.sock')}`,
-      credentials.createInsecure(),
-    );
-    await new Promise<void>((resolve, reject) =>
-      kubelet.register({ version: 'v1beta1', endpoint: 'gpu.sock', resourceName: resource }, (error) =>
-        error === null ? resolve() : reject(error),
-      ),
-    );
-    kubelet.close();
+    using kubelet = connectService(RegistrationService, { target: `unix://${join(this.#directory, 'kubelet.sock')}` });
+    await kubelet.register({ version: 'v1beta1', endpoint: 'gpu.sock', resourceName: resource });
   }
 
   tell(devices: Readonly<Record<string, string>>): void {

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { checkServerIdentity } from 'node:tls';
 import { Client, credentials, Metadata, type MethodDefinition, type ServiceError, status } from '@grpc/grpc-js';
 import { defaultApiPort, serverNameFor } from '../../../daemon/lib/tls-server-names.ts';
-import { controlChannel, controlServerName } from '../../../daemon/transport/grpc/channel-options.ts';
+import { controlServerName } from '../../../daemon/transport/grpc/channel-options.ts';
 import type { Credential } from './credentials.ts';
 
 export interface Method extends MethodDefinition<object, object> {
@@ -54,7 +54,11 @@ export async function isAdmitted(
   const route = { 'grpc.ssl_target_name_override': serverNameFor(port === controlPort ? 'control' : 'join') };
   const client =
     kept?.get(credential) ??
-    new Client(`${server.host}:${port}`, credentials.createSsl(...tls, verify), { ...controlChannel, ...route });
+    new Client(`${server.host}:${port}`, credentials.createSsl(...tls, verify), {
+      'grpc.ssl_target_name_override': controlServerName,
+      'grpc.enable_http_proxy': 0,
+      ...route,
+    });
   const metadata = new Metadata();
   if (token !== undefined) metadata.set('authorization', `Bearer ${token}`);
   const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { readCa } from '../../../../daemon/pki/pki.ts';
-import { controlChannel } from '../../../../daemon/transport/grpc/channel-options.ts';
+import { controlServerName } from '../../../../daemon/transport/grpc/channel-options.ts';
 import { methodRows } from '../../../integration/trust/method-table.ts';
 import type { Method } from '../../../integration/trust/methods.ts';
 import { type Caller, forEachAtOnce, type Json } from '../caller.ts';
@@ -63,7 +63,13 @@ async function callAs(rig: Rig, caller: Caller): Promise<void> {
   const tls = credentials.createSsl(...[cas, pair?.key, pair?.cert].map((pem) => (pem ? Buffer.from(pem) : null)));
   const ports = new Set([...allMethods].map(([, { port }]) => port));
   const clients = new Map(
-    [...ports].map((port) => [port, new Client(`${server.namespace.address}:${port}`, tls, controlChannel)]),
+    [...ports].map((port) => [
+      port,
+      new Client(`${server.namespace.address}:${port}`, tls, {
+        'grpc.ssl_target_name_override': controlServerName,
+        'grpc.enable_http_proxy': 0,
+      }),
+    ]),
   );
   await forEachAtOnce([...allMethods], async ([name, method]) => {
     const empty = method.complete({});
