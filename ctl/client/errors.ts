@@ -1,9 +1,6 @@
 import { isApiError } from '../../daemon/apimachinery/api-error.ts';
 import { GrpcError, grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 
-/** A failed call whose message has the cause and the way out already. */
-export class ExplainedError extends GrpcError {}
-
 /** Also true for the error of a lookup in discovery, which balsactl makes itself. */
 export const isNotFound = (error: unknown): boolean =>
   hasStatus(error, grpcStatus.notFound) || isApiError(error, 'NotFound');

@@ -1,9 +1,10 @@
 // Puts the cause into the error of each call that fails for its connection, so that every command reports it alike.
+
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { runningTimeout } from '../../daemon/lib/running-timeout.ts';
 import type { Channel } from '../../daemon/transport/grpc/channel.ts';
 import { GrpcError, grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { ExplainedError } from './errors.ts';
+import { ExplainedError } from '../command-line/exit-codes.ts';
 import {
   type Attempt,
   explainLostConnection,

@@ -1,7 +1,7 @@
 import { backoffMs } from '../../daemon/lib/backoff.ts';
 import { retry } from '../../daemon/lib/retry.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { ExplainedError } from './errors.ts';
+import { ExplainedError } from '../command-line/exit-codes.ts';
 
 /** Long enough for a server to restart, or for another to take the lead. */
 const outageTimeoutMs = 120_000;

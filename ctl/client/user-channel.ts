@@ -2,8 +2,8 @@ import { errorMessage } from '../../daemon/lib/errors.ts';
 import type { CallOptions, Channel, GrpcChannel } from '../../daemon/transport/grpc/channel.ts';
 import { grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import type { KeyPair } from '../../daemon/transport/tls/certificate.ts';
+import { ExplainedError } from '../command-line/exit-codes.ts';
 import type { UserCredentials } from './credentials/user-credentials.ts';
-import { ExplainedError } from './errors.ts';
 
 /** The call was not sent, so this is not a refusal by the server. */
 function failLocally(error: unknown): never {

@@ -1,6 +1,5 @@
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { GrpcError, grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { ExplainedError } from '../client/errors.ts';
 import { UsageError } from './usage-error.ts';
 
 /** The exit codes of balsactl. Listed in docs/reference/balsactl.md; scripts may rely on them. */
@@ -36,6 +35,9 @@ const rows: Partial<Record<number, { exit: number; hint?: string }>> = {
   },
   [grpcStatus.invalidArgument]: { exit: exitCodes.refused },
 };
+
+/** A failed call whose message has the cause and the way out already. */
+export class ExplainedError extends GrpcError {}
 
 export const exitCodeOf = (error: unknown): number =>
   (error instanceof GrpcError ? rows[error.status]?.exit : undefined) ?? exitCodes.refused;

@@ -1,6 +1,6 @@
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { ExplainedError } from '../client/errors.ts';
+import { ExplainedError } from '../command-line/exit-codes.ts';
 
 export const isForbidden = (error: unknown): boolean => hasStatus(error, grpcStatus.permissionDenied);
 export const isNotFound = (error: unknown): boolean => hasStatus(error, grpcStatus.notFound);

@@ -3,7 +3,8 @@
 import { confirm } from '../../daemon/lib/confirm.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { ExplainedError, isNotFound } from '../client/errors.ts';
+import { isNotFound } from '../client/errors.ts';
+import { ExplainedError } from '../command-line/exit-codes.ts';
 
 /** Neither `undo` nor the trash brings this back, so the command asks first. */
 export interface PermanentLoss {
