@@ -52,6 +52,13 @@ t.test('a DST change at midnight or by half an hour, where robfig/cron can go wr
   }
 });
 
+t.test('a stored schedule with an abbreviation for its zone still runs', async (t) => {
+  const next = (zone) => new Date(parseSchedule(`TZ=${zone} 0 12 * * *`).next(Date.parse('2025-07-01'), 0)).toJSON();
+  t.equal(next('PST'), '2025-07-01T19:00:00.000Z');
+  t.equal(next('EST'), '2025-07-01T17:00:00.000Z');
+  t.throws(() => next('XYT'), /XYT/);
+});
+
 t.test("a backup's time that the clock change skips comes right after the change", async (t) => {
   for (const [text, ...times] of [
     ['TZ=Europe/Berlin 0 2 * * *', '2027-03-27T01:00Z', '2027-03-28T01:00Z', '2027-03-29T00:00Z'],

@@ -1,5 +1,16 @@
+/** ICU has 25 names of three letters, such as `PST`, that the database lacks. A stored schedule or CEL rule may have one. */
+const abbreviations = new Map<string, string>();
+
+function withoutAbbreviation(timeZone: string): string {
+  if (!/^[a-z]{2}t$/i.test(timeZone) || /^([CEMW]ET|[EHM]ST|GMT|UCT)$/i.test(timeZone)) return timeZone;
+  return abbreviations.getOrInsertComputed(
+    timeZone.toUpperCase(),
+    () => new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone,
+  );
+}
+
 const clockIn = (timeZone: string, time: number): Temporal.ZonedDateTime =>
-  new Temporal.ZonedDateTime(BigInt(Math.floor(time)) * 1_000_000n, timeZone);
+  new Temporal.ZonedDateTime(BigInt(Math.floor(time)) * 1_000_000n, withoutAbbreviation(timeZone));
 
 /** The database's spelling of a zone or an alias that is given in any case; undefined if there is no such zone. */
 export function canonicalTimeZone(name: string): string | undefined {
