@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { parseExact } from '../../daemon/apimachinery/exact-json.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
@@ -52,7 +51,7 @@ export function addEdit(program: Command): void {
     .action((resource: string, name: string | undefined, flags: OutputFlags & NamespaceFlags & ConfirmFlags) =>
       withServer(program, async (client) => {
         const reference = parseReference(resource, name, flags.namespace);
-        const before = await get<KubernetesObject>(client, reference, parseExact);
+        const before = await get<KubernetesObject>(client, reference);
         const { managedFields: _, ...metadata } = before.metadata ?? {};
         const shown = { ...before, metadata };
         await edit(writeYaml(shown), async (file) => {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { parseExact } from '../../daemon/apimachinery/exact-json.ts';
 import { type KubernetesObject, type ObjectList, withItemTypes } from '../../daemon/apimachinery/resource.ts';
 import type { Table, TableRow } from '../../daemon/apimachinery/table.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
@@ -107,7 +108,7 @@ export function addGet(program: Command): void {
 
       const ask = async (client: ControlClient, request: GetRequest): Promise<Answer> => {
         const reply = await client.get(request);
-        const body = JSON.parse(reply.body.toString('utf8'));
+        const body = parseExact(reply.body.toString('utf8')) as ObjectList<KubernetesObject>;
         return { reply, body: Array.isArray(body.items) ? withItemTypes(body) : body };
       };
       const showTable = (

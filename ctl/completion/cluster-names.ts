@@ -19,6 +19,6 @@ export async function listNames(resource: string, typed: TypedValues): Promise<s
   credentialsOf(kubeconfigOf(flags), { unattendedTimeoutMs: timeoutMs });
   using client = connect(flags);
   const request = { resource, namespace, format: GetRequest_Format.TABLE };
-  const { rows } = await get<Table>(client, request, JSON.parse, AbortSignal.timeout(timeoutMs));
+  const { rows } = await get<Table>(client, request, AbortSignal.timeout(timeoutMs));
   return (rows ?? []).flatMap(({ object }) => object?.metadata?.name ?? []);
 }

@@ -92,7 +92,7 @@ export const streamList =
         const { namespaced } = resource;
         const read = async (namespace: string): Promise<ListView> => {
           const request = { resource: resourceName(resource), namespace, allNamespaces: namespace === '' };
-          const table = await get<Table>(client, { ...request, format: GetRequest_Format.TABLE }, JSON.parse, closed);
+          const table = await get<Table>(client, { ...request, format: GetRequest_Format.TABLE }, closed);
           return { namespaced, namespace, ...contentOf(kind, table) };
         };
         list = await (namespaced ? inScope(scope, chosen, read) : read(''));

@@ -60,11 +60,10 @@ export const wholeRequest = (change: Partial<GetRequest> & Pick<GetRequest, 'res
 export async function get<T>(
   client: ControlClient,
   what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
-  parse: (text: string) => unknown = JSON.parse,
   signal?: AbortSignal,
 ): Promise<T> {
   const { body } = await client.get(wholeRequest(what), { signal });
-  return parse(body.toString('utf8')) as T;
+  return parseExact(body.toString('utf8')) as T;
 }
 
 export const list = async <T extends KubernetesObject>(
@@ -82,7 +81,8 @@ export async function* watch<T>(
   client: ControlClient,
   what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
 ): AsyncIterable<WatchEvent<T>> {
-  for await (const { event } of client.watch(wholeRequest(what))) yield JSON.parse(event.toString('utf8'));
+  for await (const { event } of client.watch(wholeRequest(what)))
+    yield parseExact(event.toString('utf8')) as WatchEvent<T>;
 }
 
 export function patch(
