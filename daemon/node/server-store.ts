@@ -3,7 +3,6 @@ import { clusterTracesIn, hasServed } from '../data-directory/has-served.ts';
 import { endRemoved, LeftClusterError, refuseRemoved } from '../data-directory/left-cluster.ts';
 import { changeMembership } from '../data-directory/membership-file.ts';
 import { type ClusterStore, isExternal } from '../external-etcd/cluster-store.ts';
-import { ExternalEtcd } from '../external-etcd/external-etcd.ts';
 import { within } from '../lib/bounded-wait.ts';
 import { diskAdvice, faultOfError } from '../lib/disk-health.ts';
 import { hostOf, httpsUrl } from '../lib/host-port.ts';
@@ -87,6 +86,8 @@ async function connectToEtcd(
   { config, logger, onStop }: NodeContext,
 ): Promise<ServerStore> {
   const publicKeys = (): string => pki.serviceAccount.publicKey + pki.retiredPublicKeys;
+  // Loaded here, because it brings grpc-js.
+  const { ExternalEtcd } = await import('../external-etcd/external-etcd.ts');
   const running = new ExternalEtcd({ config, publicKeys, onFatal: (error) => exitWith(error, logger), logger });
   onStop(() => running.stop());
   logger.info({ endpoints: config.storeEndpoints }, 'the store is an external etcd: balsad takes no snapshots of it');
