@@ -152,9 +152,10 @@ function testInstallation(t: Test, lab: Lab): void {
     ]);
     t.strictSame(refused.calls, []);
 
-    const ofK3s = await run('site.yml', { vars: { extra_server_args: null, airgap_dir: true } });
-    expectFailure(t, ofK3s, /airgap_dir is for k3s/);
-    t.notMatch(ofK3s.output, /item=extra_server_args\) =>/, 'a key without a value is unset');
+    const vars = { extra_server_args: '--disable traefik', extra_agent_args: null, airgap_dir: true };
+    const ofK3s = await run('site.yml', { vars });
+    expectFailure(t, ofK3s, /extra_server_args is for k3s.*airgap_dir is for k3s/s);
+    t.notMatch(ofK3s.output, /item=extra_agent_args\) =>/, 'a key without a value is unset');
   });
 
   t.test('a new cluster is installed with its options, and no secret is shown', async (t) => {

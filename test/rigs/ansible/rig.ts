@@ -91,10 +91,6 @@ const hasPassed = await withCleanUp(async (scope) => {
       await Promise.all(hosts.map((host) => host.powerOn()));
       for (const host of hosts) await retry(host, "ip route | grep 'default via'");
     },
-    async 'the options of k3s are refused'() {
-      const { code, output } = await runPlaybook('site.yml', 'balsa', { extra_server_args: '--disable traefik' });
-      assert.ok(code !== 0 && output.includes('extra_server_args is for k3s'), output);
-    },
     async install() {
       await play('site.yml', 'balsa');
       assert.equal((await server.sh('balsactl get nodes')).match(/ Ready /g)?.length, 4);
