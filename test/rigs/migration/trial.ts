@@ -29,7 +29,7 @@ export interface Trial {
 }
 
 /** Starts the database and its writer in the source. */
-export async function startDatabase({ database }: Move, megabytes: number): Promise<void> {
+async function startDatabase({ database }: Move, megabytes: number): Promise<void> {
   await database.start();
   await database.sql(
     `create table bulk as select n, repeat(md5(n::text), 30) from generate_series(1, ${megabytes * 1024}) n`,
@@ -38,7 +38,7 @@ export async function startDatabase({ database }: Move, megabytes: number): Prom
 }
 
 /** From the last write in the source to the first in Balsa. On another machine, Balsa is started beforehand. */
-export async function switchOver(move: Move, beforeImport: () => Promise<void>, log: Trial['log']): Promise<string[]> {
+async function switchOver(move: Move, beforeImport: () => Promise<void>, log: Trial['log']): Promise<string[]> {
   const { database, destination } = move;
   if (destination === 'another') await move.startTarget();
   database.longestPauseMs = 0;

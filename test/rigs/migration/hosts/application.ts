@@ -6,12 +6,13 @@ import type { ApiClient } from '../../../../daemon/client/api-client.ts';
 import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
 import { imageArchive } from '../../../../scripts/image-archive.mjs';
 import { staticBusybox } from '../../../../scripts/prerequisites.mjs';
+import { log } from '../../program.ts';
 import { timeoutMs } from '../source/cluster.ts';
 import { dataDir, manifestsDir } from '../source/layout.ts';
 import { applyObjects } from '../source/object-set.ts';
 import { download, Ledger, ledgerCommand } from './ledger.ts';
 import { apiAddress } from './nodes.ts';
-import { type Host, log, type Site, standIn } from './site.ts';
+import { type Host, type Site, standIn } from './site.ts';
 
 const demoImage = 'balsa.local/demo:v1';
 const ledgerPorts = { 'server-1': 30001, 'server-3': 30002, 'agent-1': 30003 };

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { appendFileSync, copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CommandResult, runCommand } from '../../../harness/commands.ts';
-import { type Host, log, type Site } from './site.ts';
+import { log } from '../../program.ts';
+import type { Host, Site } from './site.ts';
 
 export const balsaKubeconfig = '/var/lib/balsa/admin.kubeconfig';
 

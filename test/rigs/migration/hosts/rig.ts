@@ -14,10 +14,10 @@ import { errorMessage } from '../../../../daemon/lib/errors.ts';
 import { withCleanUp } from '../../../bench/common/clean-up.ts';
 import { enterPrivateNetwork } from '../../../harness/private-network.ts';
 import { buildArchive } from '../../../stacks/build-archive.ts';
-import { optionsOf } from '../../program.ts';
+import { log, optionsOf } from '../../program.ts';
 import { preparePrograms } from '../source/programs.ts';
 import { readNodes, writeFiveNodes } from './nodes.ts';
-import { bootSite, log, prepareHosts, saveLogs, startK3s } from './site.ts';
+import { bootSite, prepareHosts, saveLogs, startK3s } from './site.ts';
 import { moveApplication, moveNodes } from './trial.ts';
 
 const options = optionsOf('migration-hosts');

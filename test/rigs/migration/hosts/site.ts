@@ -44,8 +44,6 @@ const fakeKernelFiles = [
 /** Call it while there is a network. */
 export const prepareHosts = (): unknown => prepareSystemdHost(suite, packages);
 
-export const log = (line: string): void => console.log(`${new Date().toISOString().slice(11, 19)} ${line}`);
-
 /** Connects with a kubeconfig of the host, to `address` and to the file's port. */
 export function connect(scope: Scope, host: Host, kubeconfig: string, address = host.address): HttpsClient {
   const tls = readKubeconfig(join(host.root, kubeconfig));

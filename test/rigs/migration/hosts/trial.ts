@@ -8,6 +8,7 @@ import { nodes } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
 import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
 import type { Scope } from '../../../bench/common/clean-up.ts';
+import { log } from '../../program.ts';
 import { Random } from '../../simulation/random.ts';
 import { editDefaults, listDefaults } from '../edits/edit.ts';
 import { judge, recordSource } from '../edits/judge.ts';
@@ -16,7 +17,7 @@ import { adminKubeconfig, kubeletDir, manifestsDir } from '../source/layout.ts';
 import { assertServes, deployApplication, ledgersOf } from './application.ts';
 import { balsaKubeconfig, Guide } from './guide.ts';
 import { apiAddress } from './nodes.ts';
-import { connect, log, type Site } from './site.ts';
+import { connect, type Site } from './site.ts';
 
 /** Waits until all nodes are Ready. Returns the name, address and role of each. */
 const readyNodes = (client: ApiClient) =>
