@@ -11,6 +11,11 @@ export interface Method extends MethodDefinition<object, object> {
   complete(fields: object): object;
 }
 
+interface Server {
+  readonly host: string;
+  readonly ca: string;
+}
+
 /** Returns every method in the given folders of the generated code, by `<service>/<method>`. */
 export async function methodsIn(portsByFolder: Readonly<Record<string, number>>): Promise<Map<string, Method>> {
   const found = new Map<string, Method>();
@@ -31,6 +36,18 @@ const controlPort = 6440;
 /** Every method of the control and join APIs. */
 export const methods = await methodsIn({ 'balsa/control/v1': controlPort, 'balsa/join/v1': defaultApiPort });
 
+/** A client for the methods that have this port. The API's port leads to the join API only by the TLS server name. */
+export function clientAt({ host, ca }: Server, port: number, pair: Credential['pair']): Client {
+  const [root, key, cert] = [ca, pair?.key, pair?.cert].map((pem) => (pem ? Buffer.from(pem) : null));
+  const tls = credentials.createSsl(root, key, cert, {
+    checkServerIdentity: (_, certificate) => checkServerIdentity(controlServerName, certificate),
+  });
+  return new Client(`${host}:${port}`, tls, {
+    'grpc.ssl_target_name_override': port === defaultApiPort ? serverNameFor('join') : controlServerName,
+    'grpc.enable_http_proxy': 0,
+  });
+}
+
 /** Open connections to the control port, since a handshake costs many times more than a call. */
 const controlClients = new Map<Credential, Client>();
 
@@ -41,24 +58,15 @@ export function closeClients(): void {
 
 /** Whether the server lets the credential call the method. Throws when the answer shows neither. */
 export async function isAdmitted(
-  server: { readonly host: string; readonly ca: string },
+  server: Server,
   name: string,
   credential: Credential,
   request: object = {},
 ): Promise<boolean> {
   const { port, path, requestSerialize, responseDeserialize, complete } = methods.get(name)!;
   const { pair, token } = credential;
-  const tls = [server.ca, pair?.key, pair?.cert].map((pem) => (pem === undefined ? null : Buffer.from(pem)));
   const kept = port === controlPort ? controlClients : undefined;
-  const verify = { checkServerIdentity: (_, certificate) => checkServerIdentity(controlServerName, certificate) };
-  const route = { 'grpc.ssl_target_name_override': serverNameFor(port === controlPort ? 'control' : 'join') };
-  const client =
-    kept?.get(credential) ??
-    new Client(`${server.host}:${port}`, credentials.createSsl(...tls, verify), {
-      'grpc.ssl_target_name_override': controlServerName,
-      'grpc.enable_http_proxy': 0,
-      ...route,
-    });
+  const client = kept?.get(credential) ?? clientAt(server, port, pair);
   const metadata = new Metadata();
   if (token !== undefined) metadata.set('authorization', `Bearer ${token}`);
   const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);

@@ -16,8 +16,11 @@ export interface Client {
 
 export const allMethods = new Map([...methods, ...(await methodsIn({ etcd: 2379, raft: 2380 }))]);
 
+/** The services share the API's port, so there the service decides. The Kubernetes API has no gRPC methods. */
 export const methodsAt = ({ port, service }: Endpoint): [string, Method][] =>
-  [...allMethods].filter(([, method]) => method.port === port || method.path.startsWith(`/balsa.${service}.`));
+  [...allMethods].filter(([, method]) =>
+    service === undefined ? method.port === port : method.path.startsWith(`/balsa.${service}.`),
+  );
 
 export const grpcHeaders = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
 const grpcPrefixBytes = 5;

@@ -1,11 +1,10 @@
 // Each credential calls every gRPC method of a server, with requests that name the victim's objects.
 
 import { join } from 'node:path';
-import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
+import { type Client, Metadata, status } from '@grpc/grpc-js';
 import { readCa } from '../../../../daemon/pki/pki.ts';
-import { controlServerName } from '../../../../daemon/transport/grpc/channel-options.ts';
 import { methodRows } from '../../../integration/trust/method-table.ts';
-import type { Method } from '../../../integration/trust/methods.ts';
+import { clientAt, type Method } from '../../../integration/trust/methods.ts';
 import { type Caller, forEachAtOnce, type Json } from '../caller.ts';
 import { allMethods } from '../connection.ts';
 import { intruderName, markerName, victim, victimPods } from '../markers.ts';
@@ -59,17 +58,10 @@ function call(client: Client, method: Method, request: object, token?: string): 
 async function callAs(rig: Rig, caller: Caller): Promise<void> {
   const { server } = rig.cluster;
   const { pair, token } = caller.credential;
-  const cas = ['ca', 'etcd/ca'].map((name) => readCa(join(server.dataDir, 'pki'), name)).join('');
-  const tls = credentials.createSsl(...[cas, pair?.key, pair?.cert].map((pem) => (pem ? Buffer.from(pem) : null)));
+  const ca = ['ca', 'etcd/ca'].map((name) => readCa(join(server.dataDir, 'pki'), name)).join('');
   const ports = new Set([...allMethods].map(([, { port }]) => port));
   const clients = new Map(
-    [...ports].map((port) => [
-      port,
-      new Client(`${server.namespace.address}:${port}`, tls, {
-        'grpc.ssl_target_name_override': controlServerName,
-        'grpc.enable_http_proxy': 0,
-      }),
-    ]),
+    [...ports].map((port) => [port, clientAt({ host: server.namespace.address, ca }, port, pair)]),
   );
   await forEachAtOnce([...allMethods], async ([name, method]) => {
     const empty = method.complete({});
