@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
-import { PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { connect } from '../../../ctl/client/connection.ts';
@@ -450,8 +449,7 @@ await t.test('a claim has its size, class and pods', async (t) => {
 });
 
 await t.test('status and the overview give the cause that why gives', async (t) => {
-  const control = connect({ kubeconfig: cluster.kubeconfigPath });
-  t.teardown(() => control.close());
+  using control = connect({ kubeconfig: cluster.kubeconfigPath });
   const unsettled = deployment('unsettled');
   unsettled.spec.template.spec.containers[0].envFrom = [{ configMapRef: { name: 'absent' } }];
   await cluster.apply({ ...unsettled, spec: { ...unsettled.spec, replicas: 2 } });
@@ -470,7 +468,7 @@ await t.test('status and the overview give the cause that why gives', async (t) 
   await visit('');
   await region('Needs attention').getByText(causes[0].summary).waitFor();
 
-  const silent = new Proxy({}, { get: () => () => new PassThrough() });
+  const silent = new Proxy({}, { get: () => () => new Promise(() => {}) });
   const late = await findCauses(silent, { unhealthyPods, unhealthyWorkloads: [] }, 1);
   t.match(causesText(late), /Not explained: pod.unsettled-\S+ in shop and 1 more \(/, 'a server that hangs');
 });
