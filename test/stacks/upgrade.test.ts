@@ -84,6 +84,35 @@ async function goBackWithData(t: Test, nodes: readonly TestNode[]): Promise<void
   t.equal(await containers(server), before.containers, 'going back restarts no container');
 }
 
+/** Runs the numbered steps of the guide's section. */
+async function goBackToSnapshot(
+  server: TestNode,
+  agent: TestNode,
+  snapshot: string,
+  install: () => void,
+): Promise<void> {
+  const guide = readFileSync(new URL('../../docs/guide/upgrade.md', import.meta.url), 'utf8');
+  const section = guide.split(/^#+ /m).find((text) => text.startsWith('Go back to a snapshot'))!;
+  const [, ...steps] = section.split(/^\d\. /m);
+  for (const step of steps) {
+    const [program, ...args] =
+      /^ {7}(.+)/m
+        .exec(step)?.[1]
+        ?.replace(/\S+\.snapshot/, snapshot)
+        .split(' ') ?? [];
+    if (step.startsWith('Install')) install();
+    else if (step.startsWith('Start')) for (const node of [server, agent]) await node.start();
+    else if (program === 'balsad')
+      await Promise.all(
+        (step.startsWith('On every node') ? [server, agent] : [server]).map((node) => node.balsad(...args)),
+      );
+    else {
+      const { code, stderr } = await server.balsactl(...args, ...restoreFlags(server));
+      if (code !== 0) throw new Error(`${step}${stderr}`);
+    }
+  }
+}
+
 /** `balsactl upgrade` reaches both nodes, and leaves them alone. */
 async function checkSkipped(t: Test, server: TestNode, agent: TestNode): Promise<void> {
   const { code, stdout, stderr } = await server.balsactl('upgrade', smallArchive(server.directory));
@@ -122,6 +151,16 @@ async function upgradeServerAndAgent(t: Test): Promise<void> {
   use(released);
   await goBackWithData(t, [agent, server]);
   t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'the volume has survived going back');
+
+  use(builtPrograms);
+  for (const node of [server, agent]) {
+    await node.stop();
+    await node.start();
+  }
+  await goBackToSnapshot(server, agent, snapshot, () => use(released));
+  t.strictSame(await objects(server), before.objects, 'the last release has the objects of its snapshot');
+  await expose(server, agent, 'back');
+  t.equal(await inDatabase(server, 'cat /data/file'), 'precious\n', 'and going back to a snapshot');
 
   use(builtPrograms);
   await server.stop();
