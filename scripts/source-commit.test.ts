@@ -1,12 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { temporaryDirectory } from '../daemon/lib/testing/temporary-directory.ts';
 import { findSourceCommit } from './source-commit.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'balsa-commit-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 const env = { PATH: process.env['PATH'], HOME: directory };
 const sh = (script: string): string =>
   execFileSync('sh', ['-ec', script], { cwd: directory, env, encoding: 'utf8' }).trim();

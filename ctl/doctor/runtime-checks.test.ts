@@ -1,13 +1,11 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { examineRuntime } from './runtime-checks.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'balsa-doctor-'));
-t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+const directory = temporaryDirectory(t);
 const socket = join(directory, 'runtime.sock');
 const examine = async (docker: boolean, check: string) =>
   (await examineRuntime({ docker, containerRuntimeEndpoint: socket }, '/cni')).find((one) => one.check === check);

@@ -1,14 +1,13 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import t from 'tap';
 import { parse } from 'yaml';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { k3sHostNotes, planK3sHost } from './k3s-host.ts';
 import { k3sCommandOf, k3sVariablesOf } from './k3s-installer.ts';
 
-const scratch = mkdtempSync(join(tmpdir(), 'balsa-host-'));
-t.teardown(() => rmSync(scratch, { recursive: true }));
+const scratch = temporaryDirectory(t);
 const units = 'etc/systemd/system';
 const password = '3f9a1c07be52d846a0e7c9135b2d68f4';
 const joinToken = 'abcdef.0123456789abcdef@sha256:00';

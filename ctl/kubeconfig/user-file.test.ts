@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import { readKubeconfig, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { startingWith } from '../../daemon/lib/testing/starting-with.ts';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { createCa } from '../../daemon/transport/tls/certificate.ts';
 import { mergeKubeconfig } from './merge.ts';
 import { mergeIntoFile } from './user-file.ts';
@@ -46,9 +46,8 @@ contexts:
 current-context: work
 `;
 
-const directory = fs.mkdtempSync(join(tmpdir(), 'balsa-kubeconfig-'));
+const directory = temporaryDirectory(t);
 fs.chmodSync(directory, 0o755);
-t.teardown(() => fs.rmSync(directory, { recursive: true }));
 const modeOf = (path: string) => fs.statSync(path).mode & 0o777;
 
 t.test('every line stays, and a second merge changes nothing', async (t) => {

@@ -1,19 +1,19 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
 import type { TokenReview } from '../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../apimachinery/types/authorization-v1.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { TestingHttp } from './testing/http.ts';
 import { startTestingServer } from './testing/server.ts';
 
 /** One server stands for an OpenID Connect issuer, a token webhook and an authorization webhook. */
 const authority = await startTestingServer();
-const directory = mkdtempSync(join(tmpdir(), 'balsa-access-'));
+const directory = temporaryDirectory(t);
 const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const asked: (TokenReview | SubjectAccessReview)[] = [];
 
@@ -85,7 +85,6 @@ t.teardown(async () => {
   external.close();
   await Promise.all([admin.close(), nobody.close()]);
   await Promise.all([server.stop(), authority.stop()]);
-  rmSync(directory, { recursive: true });
 });
 
 const whoIs = async (token: string) => {

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { startTestingServer } from './testing/server.ts';
 
 interface Run {
@@ -25,11 +25,8 @@ const present = (await run(['version', '--client'])).code === 0;
 
 t.test('kubectl', { skip: present ? false : 'kubectl is not installed' }, async (t) => {
   const server = await startTestingServer();
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-kubectl-'));
-  t.teardown(async () => {
-    await server.stop();
-    rmSync(directory, { recursive: true });
-  });
+  const directory = temporaryDirectory(t);
+  t.teardown(() => server.stop());
   const kubectl = (...args: string[]) => run(['--cache-dir', directory, ...args], { KUBECONFIG: server.kubeconfig });
   const file = (name: string, text: string) => {
     const path = join(directory, name);

@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { configmaps, secrets } from '../apimachinery/types/resources.ts';
@@ -7,6 +6,7 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import { controllerRows } from '../controllers/controller-table.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { startInProcessCluster } from '../node/testing/in-process-cluster.ts';
 import { SecretsKeys } from '../secrets-encryption/secrets-keys.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
@@ -21,8 +21,7 @@ const admin = { name: 'test', groups: ['system:masters'] };
 const inDefault = '/api/v1/namespaces/default';
 
 function encrypting(t: Test, resource: string): string {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-unreadable-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const providers = [{ aesgcm: { keys: [{ name: 'one', secret: Buffer.alloc(32, 1).toString('base64') }] } }];
   const type = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' };
   writeFileSync(

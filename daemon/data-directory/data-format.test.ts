@@ -1,13 +1,12 @@
-import fs, { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import fs, { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { beforeFileCall, failWith } from '../lib/testing/file-faults.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { claimDataFormat } from './data-format.ts';
 
 t.test('data of a newer version is refused and left as it is', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-format-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const file = join(directory, 'format.json');
   claimDataFormat(directory);
   claimDataFormat(directory);

@@ -1,9 +1,9 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pino from 'pino';
 import t from 'tap';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { Haproxy } from './haproxy.ts';
 import { noRouting } from './routing.ts';
 import { runtimeChange } from './stats-socket.ts';
@@ -13,8 +13,7 @@ const settings = { trustedProxies: [], proxyProtocol: false };
 const environment = { metricsPort: 0, defaultCertificate: '', endpointsOf: () => [] };
 
 t.test('a host without haproxy says so', async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-haproxy-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory(t);
   const haproxy = new Haproxy({
     ...settings,
     dataDir,
@@ -30,8 +29,7 @@ t.test('a host without haproxy says so', async (t) => {
 });
 
 t.test('a process is in the pid file before it has answered, and no longer when it has failed', async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-haproxy-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory(t);
   const binary = join(dataDir, 'haproxy');
   const pidFile = join(dataDir, 'ingress/haproxy.pid');
   // Takes every configuration, never answers, and ends when it has found its pid.

@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { unitsOf } from '../apimachinery/quantity.ts';
@@ -7,13 +6,13 @@ import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { configmaps, events, leases, nodes, pods } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { createLogger } from '../lib/logger.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { type HollowOptions, HollowRuntime } from './hollow/hollow-runtime.ts';
 import type { Kubelet } from './kubelet.ts';
 import type { ContainerRuntime } from './runtime/runtime.ts';
 import { startHollowKubelet } from './testing/hollow-node.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'balsa-kubelet-'));
-t.teardown(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryDirectory(t);
 const logger = createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'error');
 
 class Node {

@@ -1,17 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
 import t from 'tap';
 import { isRuntimeError, type RpcCode } from '../host/runtime-error.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { connectUnary } from './unary-client.ts';
 
 const bytes = (value: Buffer) => value;
 const echo = { path: '/test/Echo', requestSerialize: bytes, responseDeserialize: bytes };
 
 t.test('calls over a socket whose server comes and goes', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-unary-'));
-  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const endpoint = `unix://${directory}/s`;
   const serve = async () => {
     const server = new Server();

@@ -1,9 +1,8 @@
 // The control API's calls pass the filters of a real API server. The methods are this file's own.
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, type OutgoingHttpHeaders } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import t from 'tap';
@@ -14,6 +13,7 @@ import { clusterrolebindings, serviceaccounts } from '../apimachinery/types/reso
 import { serveService } from '../control-api/serve-call.ts';
 import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { administrative, duplex, streaming, unary } from '../rpc/call-adapters.ts';
 import { frame, Unframer } from '../transport/grpc/framing.ts';
 import { startGrpcServer } from '../transport/grpc/server.ts';
@@ -21,7 +21,7 @@ import { grpcStatus } from '../transport/grpc/status.ts';
 import { administrator } from './identities.ts';
 
 const logger = createLogger('test', 'silent');
-const directory = mkdtempSync(join(tmpdir(), 'balsa-control-'));
+const directory = temporaryDirectory(t);
 const audit = { logPath: join(directory, 'audit.log'), policyFile: join(directory, 'policy.json') };
 const rules = [{ level: 'None', users: ['unrecorded'] }, { level: 'RequestResponse' }];
 writeFileSync(audit.policyFile, JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }));
@@ -87,7 +87,6 @@ t.teardown(async () => {
   await control.stop();
   await filters.stop();
   await server.stop();
-  rmSync(directory, { recursive: true });
 });
 
 const clientAddress = '127.0.0.7';

@@ -1,21 +1,20 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import t from 'tap';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { followRenewals } from '../transport/tls/renewals.ts';
 import { openPki } from './live-pki.ts';
 import { readPair, writePair } from './pki.ts';
 import { kubeletCertificateMetrics } from './testing/kubelet-certificate-metrics.ts';
 
 const day = 86_400_000;
-const directory = mkdtempSync(join(tmpdir(), 'balsa-live-pki-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 const names = ['--node-name', 'n1', '--node-ip', '10.9.8.7'];
 const config = configFromArguments(['--data-dir', directory, ...names, '--certificate-lifetime', '720h']);
 

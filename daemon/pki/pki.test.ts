@@ -1,15 +1,14 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { configFromArguments } from '../config/config.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { leafRows } from './layout.ts';
 import { loadOrCreatePki } from './pki.ts';
 
 function setup(t: { teardown: (fn: () => void) => void }, ...flags: string[]) {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-pki-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory(t);
   return configFromArguments(['--data-dir', dataDir, '--node-name', 'n1', '--node-ip', '10.9.8.7', ...flags]);
 }
 

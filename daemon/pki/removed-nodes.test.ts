@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
 import t from 'tap';
@@ -8,6 +7,7 @@ import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { startGrpcServer } from '../transport/grpc/server.ts';
 import { backdateMs } from '../transport/tls/certificate.ts';
 import { live } from '../transport/tls/live.ts';
@@ -15,8 +15,7 @@ import { loadOrCreatePki, type Pki } from './pki.ts';
 import { RemovedNodes, revokeCertificatesOf, writeRemovedNodes } from './removed-nodes.ts';
 
 const logger = createLogger('test', 'silent');
-const directory = mkdtempSync(join(tmpdir(), 'balsa-removed-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 const pkiOf = (name: string): Promise<Pki> =>
   loadOrCreatePki(configFromArguments(['--data-dir', directory, '--node-name', name, '--node-ip', '127.0.0.1']));
 

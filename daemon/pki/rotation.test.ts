@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { endpointslices, nodes, secrets } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { requestCertificates, signCertificates, writeCertificates } from '../membership/join/agent-certificates.ts';
 import { openAgentPki } from '../membership/join/agent-pki.ts';
 import { startJoinServer } from '../membership/join/join-server.ts';
@@ -45,8 +45,7 @@ t.test('each phase can be done twice, and after any other', async (t) => {
 });
 
 async function openServer(t) {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-rotation-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const config = configFromArguments(['--data-dir', directory, '--node-name', 'n1', '--node-ip', '10.9.8.1']);
   const pki = await openPki(config, logger);
   t.teardown(() => pki.stop());

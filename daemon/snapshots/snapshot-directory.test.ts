@@ -1,9 +1,9 @@
-import fs, { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import fs, { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../lib/logger.ts';
 import { beforeFileCall, failWith } from '../lib/testing/file-faults.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../store/embedded/embedded.ts';
 import type { ClusterLabel } from './label.ts';
 import { isTakenBy, scheduleOf } from './schedule-config.ts';
@@ -18,12 +18,9 @@ import {
 
 t.setTimeout(180_000);
 const logger = createLogger('test', 'fatal');
-const dataDir = mkdtempSync(join(tmpdir(), 'balsa-snapshots-'));
+const dataDir = temporaryDirectory(t);
 const running = await startEmbeddedStore({ dataDir, nodeName: 'n1', logger });
-t.teardown(async () => {
-  await running.stop();
-  rmSync(dataDir, { recursive: true });
-});
+t.teardown(() => running.stop());
 
 const day = (number: number): Date => new Date(Date.UTC(2026, 0, number));
 const schedule = { metadata: { uid: 'ours', creationTimestamp: day(3).toISOString() } };

@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs, { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
@@ -10,6 +9,7 @@ import { loadConfig } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { beforeFileCall, failWith } from '../lib/testing/file-faults.ts';
+import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../store/embedded/embedded.ts';
 import { decryptSnapshot } from './encrypted-snapshot.ts';
 import { scheduledObjectName } from './s3/object-names.ts';
@@ -19,7 +19,7 @@ import { snapshotBytes } from './take-snapshot.ts';
 
 t.setTimeout(180_000);
 const logger = createLogger('test', 'fatal');
-const dataDir = mkdtempSync(join(tmpdir(), 'balsa-schedule-'));
+const dataDir = temporaryDirectory(t);
 mkdirSync(join(dataDir, 'pki'));
 const caKey = 'the private key of the CA';
 writeFileSync(join(dataDir, 'pki/ca.key'), caKey);
@@ -35,10 +35,7 @@ const decrypted = async (content: Buffer, password: string): Promise<Buffer> =>
   Buffer.concat(await Array.fromAsync(decryptSnapshot(Readable.from([content]), password)));
 
 const store = await startEmbeddedStore({ dataDir, nodeName: 'n1', logger });
-t.teardown(async () => {
-  await store.stop();
-  rmSync(dataDir, { recursive: true });
-});
+t.teardown(() => store.stop());
 
 /** A daily schedule that keeps one snapshot, on day 1. */
 function start(t: Test, directory: string, flags = {}) {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { TAP } from 'tap';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { spawnTest } from './child-test.ts';
 import { destroyCgroups, inCgroups, makeCgroups, weighAsHost } from './own-cgroups.ts';
 
@@ -42,8 +43,7 @@ export function onOwnHost(t: TAP, testFile: string, timeoutMs: number): boolean 
     enter(given);
     return true;
   }
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-host-'));
-  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const command = [...unshare, ...init, process.execPath, ...process.execArgv, fileURLToPath(testFile)];
   spawnTest(t, 'on its own host', ['unshare', ...command], { env: { [marker]: directory }, timeout: timeoutMs });
   return false;

@@ -1,12 +1,12 @@
 // The kubelet's code for volumes with an enforced size on a real disk, with a fake API and no pods.
 import { execFileSync } from 'node:child_process';
-import { closeSync, fsyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { persistentvolumes } from '../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../daemon/client/testing/fake-client.ts';
 import { createLogger } from '../../daemon/lib/logger.ts';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { LocalPathGuard } from '../../daemon/volumes/directories/node/guard.ts';
 import { enforceSizeAnnotation, growRequestAnnotation } from '../../daemon/volumes/directories/rules/size.ts';
 import { localPathObject, makeRequestAnnotation } from '../../daemon/volumes/directories/rules/volume.ts';
@@ -49,8 +49,7 @@ export interface SizedVolumes {
 }
 
 export function sizedVolumes(t: { teardown(handler: () => void): void }, disk: string): SizedVolumes {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-sizes-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory(t);
   const client = new FakeClient();
   const guard = new LocalPathGuard({ client, nodeName: 'n', dataDir, logger: createLogger('test', 'silent') });
   function provision(name: string, storage: string): SizedVolume {

@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { machine, tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
+import { machine } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { projectRoot as root } from '../../scripts/lib/project-files.ts';
 import { halfInCi } from '../harness/short-form.ts';
 import { seed, seededTest } from './seed.ts';
@@ -46,8 +47,7 @@ t.test('native store tests under the thread sanitizer', async (test) => {
 
 t.test('fuzzers of every decoder, each for a bounded number of inputs', async (test) => {
   const directory = await build('asan');
-  const findings = mkdtempSync(join(tmpdir(), 'balsa-fuzz-'));
-  test.teardown(() => rmSync(findings, { recursive: true, force: true }));
+  const findings = temporaryDirectory(test);
   const fuzzers = readdirSync(directory).filter((name) => name.endsWith('_fuzz'));
   test.ok(fuzzers.length >= 4);
   for (const fuzzer of fuzzers) {

@@ -1,9 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { namespaces } from '../../apimachinery/types/resources.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { parseRequest } from '../filters/request-info.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
 import { TestingHttp } from '../testing/http.ts';
@@ -62,7 +62,7 @@ t.test('the first rule that matches decides', async (t) => {
 });
 
 t.test('events are lines of JSON', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-audit-'));
+  const directory = temporaryDirectory(t);
   const policyFile = join(directory, 'policy.yaml');
   const logPath = join(directory, 'audit.log');
   writeFileSync(policyFile, policyText);
@@ -73,7 +73,6 @@ t.test('events are lines of JSON', async (t) => {
   const missing = await http.get(`${maps}/none`);
   await http.close();
   await server.stop();
-  t.teardown(() => rmSync(directory, { recursive: true }));
   const events = readFileSync(logPath, 'utf8')
     .trim()
     .split('\n')
@@ -101,7 +100,7 @@ t.test('events are lines of JSON', async (t) => {
 });
 
 t.test('what admission notes about a request is in its record', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-audit-'));
+  const directory = temporaryDirectory(t);
   const policyFile = join(directory, 'policy.yaml');
   const logPath = join(directory, 'audit.log');
   writeFileSync(
@@ -110,7 +109,6 @@ t.test('what admission notes about a request is in its record', async (t) => {
   );
   const server = await startTestingServer({ settings: { audit: { policyFile, logPath } } });
   const http = new TestingHttp(server);
-  t.teardown(() => rmSync(directory, { recursive: true }));
   const labels = { 'pod-security.kubernetes.io/audit': 'baseline' };
   await http.post('/api/v1/namespaces', { metadata: { name: 'watched', labels } });
   await http.post('/api/v1/namespaces/watched/serviceaccounts', { metadata: { name: 'default' } });
@@ -149,8 +147,7 @@ t.test('what admission notes about a request is in its record', async (t) => {
 });
 
 t.test('a watch is recorded when it begins and when it ends', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-audit-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const policyFile = join(directory, 'policy.yaml');
   const logPath = join(directory, 'audit.log');
   writeFileSync(

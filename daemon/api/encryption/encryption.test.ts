@@ -1,11 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import t from 'tap';
 import type { Resource } from '../../apimachinery/resource.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { aesCbc, aesGcm, identityTransformer, Keyring } from '../../store/encryption/transformer.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { TestingHttp } from '../testing/http.ts';
@@ -59,8 +59,7 @@ t.test('a wrong configuration is refused', async (t) => {
 });
 
 t.test('keys are rotated while the server runs', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-encryption-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'encryption.yaml');
   const key = Buffer.from('/registry/secrets/default/s');
   const sealedWith = () => keys.keyringOf(key)?.seal(Buffer.from('v'), key).toString('latin1').split(':')[4];
@@ -78,8 +77,7 @@ t.test('keys are rotated while the server runs', async (t) => {
 });
 
 t.test('secrets are sealed in the store and keys are rotated', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-encryption-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const encryptionConfig = join(directory, 'encryption.yaml');
   const store = new MemoryStore();
   const stored = async (key: string) =>

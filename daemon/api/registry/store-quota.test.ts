@@ -1,11 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../../store/embedded/embedded.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -22,7 +20,7 @@ const configMap = (name: string) => ({
 });
 
 async function serve(t) {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-store-'));
+  const dataDir = temporaryDirectory(t);
   const logger = createLogger('test', 'silent');
   const embedded = await startEmbeddedStore({ dataDir, nodeName: 'one', autoCompaction: 0, quotaBytes, logger });
   const settings = { maxStoredBytes: '1Gi', disableAdmissionPlugins: ['ServiceAccount'] };
@@ -32,7 +30,6 @@ async function serve(t) {
     await http.close();
     await server.stop();
     await embedded.stop();
-    rmSync(dataDir, { recursive: true });
   });
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'web', controller: true }];
   const createPod = () =>

@@ -1,14 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { loadConfig } from '../config.ts';
 import { splitK3sCommand } from './command-line.ts';
 import { checkK3sNotes, describeNote } from './load.ts';
 import { translateK3sArguments } from './translate.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'balsa-k3s-'));
-t.teardown(() => rmSync(root, { recursive: true }));
+const root = temporaryDirectory(t);
 const password = '3f9a1c07be52d846a0e7c9135b2d68f4';
 
 /** `@` in a file stands for its directory. */

@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { PodResourcesListerService as Lister } from '../../../proto/generated/podresources/v1/api.ts';
@@ -17,6 +15,7 @@ import { controllerRows } from '../../controllers/controller-table.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { soon } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 import { driver, exactly, podWithClaims, slice } from '../../scheduler/testing/device-objects.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
@@ -29,7 +28,7 @@ import { DraDrivers } from './dra-drivers.ts';
 t.setTimeout(300_000);
 const namespace = 'default';
 const logger = createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'silent');
-const dataDir = mkdtempSync(join(tmpdir(), 'balsa-dra-'));
+const dataDir = temporaryDirectory(t);
 const root = join(dataDir, 'kubelet');
 const rows = controllerRows.filter(({ name }) => name === 'resourceclaim-controller');
 const server = await startInProcessCluster({ controllers: { rows }, scheduler: true });
@@ -49,7 +48,6 @@ t.teardown(async () => {
   plugin?.stop();
   await kubelet.stop();
   await server.stop();
-  rmSync(dataDir, { recursive: true });
 });
 
 const get = (resource, name) => admin.get(resource, { namespace, name });

@@ -1,6 +1,5 @@
 // What the repair of layers deletes, and what it keeps, when containerd fails. test/integration/kubelet/ has the real containerd.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ContentService as Content } from '../../../proto/generated/containerd/content.ts';
@@ -8,6 +7,7 @@ import { ImagesService as Images } from '../../../proto/generated/containerd/ima
 import { LeasesService as Leases } from '../../../proto/generated/containerd/leases.ts';
 import { Kind, SnapshotsService as Snapshots } from '../../../proto/generated/containerd/snapshots.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { architecture } from '../node/host-facts.ts';
 import { FakeContainerd } from '../testing/fake-containerd.ts';
@@ -22,7 +22,7 @@ const misleading = new GrpcError(grpcStatus.unknown, 'not found: does not exist:
 /** A node after a power cut during a pull, with a pulled image whose layer `top` is in doubt. */
 async function setUp(t: Test, snapshotter = 'io.containerd.snapshotter.v1.overlayfs') {
   // A socket's path must be short.
-  const root = mkdtempSync(join(tmpdir(), 'balsa-store-'));
+  const root = temporaryDirectory(t);
   const containerd = new FakeContainerd();
   const server = await containerd.listen(join(root, 'socket'));
   const directory = join(root, snapshotter);
@@ -31,7 +31,6 @@ async function setUp(t: Test, snapshotter = 'io.containerd.snapshotter.v1.overla
   t.teardown(async () => {
     store.close();
     await server.stop();
-    rmSync(root, { recursive: true });
   });
   const gcLabel = { 'containerd.io/gc.ref.snapshot.overlayfs': 'top' };
   const config = containerd.addBlob('config.v1+json', { rootfs: { diff_ids: ['top'] } }, gcLabel);

@@ -1,13 +1,12 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js';
 import t from 'tap';
 import { RuntimeError } from '../../host/runtime-error.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { connectRuntime } from '../runtime/cri.ts';
 import { probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } from './handlers.ts';
@@ -143,8 +142,7 @@ t.test('grpc', async (t) => {
 });
 
 t.test('an exec probe waits for the runtime only a little longer than its timeout', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-exec-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   let deadline: unknown;
   const server = createHttp2Server().on('stream', (stream, headers) => {
     deadline = headers['grpc-timeout'];

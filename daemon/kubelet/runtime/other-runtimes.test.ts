@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
 import { parse } from 'smol-toml';
@@ -14,6 +13,7 @@ import {
 import { pods } from '../../apimachinery/types/resources.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { crioDropInFor } from '../../node/crio-drop-in.ts';
 import { hollowHost } from '../hollow/hollow-host.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
@@ -24,8 +24,7 @@ import { connectRuntime } from './cri.ts';
 import { renderCrioDropIn } from './crio/crio-config.ts';
 
 /** What CRI-O and cri-dockerd answer differently from containerd, on stand-ins that answer as their sources do. */
-const directory = mkdtempSync(join(tmpdir(), 'balsa-runtimes-'));
-t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+const directory = temporaryDirectory(t);
 const copies = join(directory, 'copies');
 writeFileSync(join(directory, 'skopeo'), `#!/bin/sh\necho "$@" >>${copies}\n`, { mode: 0o755 });
 process.env['PATH'] = `${directory}:${process.env['PATH']}`;

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import t from 'tap';
@@ -10,6 +9,7 @@ import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { startHollowKubelet, startHollowNode } from '../testing/hollow-node.ts';
 import { readManifest } from './manifest.ts';
@@ -83,8 +83,7 @@ t.test('one bad file harms only itself', async (t) => {
 
 t.test('a restart with manifests that cannot be read leaves their pods running', async (t) => {
   // Not t.testdir: the path of the device plug-ins' socket would be too long.
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-static-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory(t);
   mkdirSync(join(dataDir, 'real'));
   writeFileSync(join(dataDir, 'real/web.yaml'), manifest('app:v1'));
   const directory = join(dataDir, 'manifests');
@@ -114,7 +113,7 @@ t.test('a restart with manifests that cannot be read leaves their pods running',
 });
 
 t.test('it runs without an API, is mirrored there, and goes with its file', async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-static-'));
+  const dataDir = temporaryDirectory(t);
   const directory = join(dataDir, 'manifests');
   mkdirSync(directory);
   writeFileSync(join(directory, 'web.yaml'), manifest('app:v1'));
@@ -144,10 +143,7 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
   await until(() => runtime.containers.size > 0 || undefined);
   reachable();
   const kubelet = await starting;
-  t.teardown(async () => {
-    await kubelet.stop();
-    rmSync(dataDir, { recursive: true, force: true });
-  });
+  t.teardown(() => kubelet.stop());
 
   const first = await mirror(isReady);
   const hash = first.metadata.annotations?.['kubernetes.io/config.hash'];

@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Container, Pod, PodSpec } from '../../apimachinery/types/core-v1.ts';
 import { events, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { soon } from '../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { hollowHost } from '../hollow/hollow-host.ts';
 import { type HollowOptions, HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { type Kubelet, type KubeletOptions, startKubelet } from '../kubelet.ts';
@@ -33,9 +31,8 @@ export async function startHollowNode(
 ) {
   const client = new FakeClient();
   const runtime = new HollowRuntime({ images: ['app:v1'], ...hollow });
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-hollow-'));
+  const dataDir = temporaryDirectory(t);
   const options = { client, dataDir, ...more };
-  t.teardown(async () => rmSync(dataDir, { recursive: true, force: true }));
   let kubelet = await startHollowKubelet(runtime, options);
   t.teardown(() => kubelet.stop());
   const get = (name: string): Promise<Pod> => client.get(pods, { namespace: 'default', name });

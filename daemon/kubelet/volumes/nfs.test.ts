@@ -1,16 +1,15 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import type { PersistentVolume } from '../../apimachinery/types/core-v1.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { nfs } from './nfs.ts';
 import type { VolumeRequest } from './plugin.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'balsa-nfs-'));
+const root = temporaryDirectory(t);
 const { PATH = '' } = process.env;
 t.teardown(() => {
   process.env['PATH'] = PATH;
-  rmSync(root, { recursive: true });
 });
 
 /** There is no NFS here: another program answers to the name of `mount`. */

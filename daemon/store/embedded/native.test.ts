@@ -6,6 +6,7 @@ import { Worker } from 'node:worker_threads';
 import * as fc from 'fast-check';
 import t, { type Test } from 'tap';
 import { MetaRecord, MetaResult } from '../../../proto/generated/balsa/store/store.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import type { KeyValue, RangeRequest, WatchEvent, WatchRequest } from '../store.ts';
 import { encodeCommand, type NativeStore, openStore, type RequestKind } from './native.ts';
 import { proposalNumberOf } from './native-packing.ts';
@@ -14,8 +15,7 @@ import { SpaceReclaim } from './space-reclaim.ts';
 /** The addon as JavaScript sees it: packed answers, errors, promises, watchers, two threads. Its semantics have their tests in C++. */
 
 function directoryOf(test: Test): string {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-native-'));
-  test.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(test);
   return directory;
 }
 

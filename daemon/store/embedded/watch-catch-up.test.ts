@@ -1,19 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from './embedded.ts';
 
 t.test('a watcher that catches up on deletions gets their previous values a few at a time', async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-store-'));
+  const dataDir = temporaryDirectory(t);
   const logger = createLogger('test', 'silent');
   const { store, stop } = await startEmbeddedStore({ dataDir, nodeName: 'one', autoCompaction: 0, logger });
-  t.teardown(async () => {
-    await stop();
-    rmSync(dataDir, { recursive: true });
-  });
+  t.teardown(() => stop());
   const keys = Array.from({ length: 30 }, (_, index) => Buffer.from(`/a/${index}`));
   for (const key of keys) await store.put({ key, value: Buffer.alloc(400_000) });
   const startRevision = (await store.status()).revision + 1;

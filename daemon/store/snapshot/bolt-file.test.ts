@@ -1,16 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import t from 'tap';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import type { BoltEntry } from './bolt-format.ts';
 import { BoltFileError, BoltReader } from './bolt-reader.ts';
 import { BoltWriter } from './bolt-writer.ts';
 
 t.setTimeout(180_000);
-const directory = mkdtempSync(join(tmpdir(), 'balsa-bolt-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 
 async function withFile<T>(use: (file: FileHandle) => Promise<T>): Promise<T> {
   await using file = await open(join(directory, 'file'), 'w+');

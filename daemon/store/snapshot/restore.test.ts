@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { appendFileSync, createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, createWriteStream, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../embedded/embedded.ts';
 import { BoltWriter } from './bolt-writer.ts';
 import { restoreStore } from './restore.ts';
@@ -13,8 +13,7 @@ import { SnapshotFileError, snapshotStatus } from './snapshot-file.ts';
 
 const logger = createLogger('test', 'fatal');
 t.setTimeout(180_000);
-const directory = mkdtempSync(join(tmpdir(), 'balsa-restore-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 const file = join(directory, 'snapshot');
 const members = [{ name: 'new', peerUrls: [] }];
 const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) } as const;

@@ -1,16 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { isDiskFull, replaceFile } from '../../../daemon/lib/replace-file.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 
 t.test('on a full disk a file keeps its content, and writing the same content succeeds', async (t) => {
-  const disk = mkdtempSync(join(tmpdir(), 'balsa-replace-'));
+  const disk = temporaryDirectory(t);
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', disk]);
   t.teardown(() => {
     execFileSync('umount', [disk]);
-    rmSync(disk, { recursive: true });
   });
   const file = join(disk, 'config');
   t.equal(replaceFile(file, 'old', 0o600), true);

@@ -1,9 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import https from 'node:https';
 import { createConnection } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
@@ -12,6 +11,7 @@ import { Haproxy } from '../../../daemon/haproxy/haproxy.ts';
 import { safeRegex } from '../../../daemon/haproxy/regex.ts';
 import { noRouting } from '../../../daemon/haproxy/routing.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { startTlsOver } from '../../../daemon/transport/http/tls-over-socket.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -62,7 +62,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     route('both.test', { to: { ...toPublic, tls: { trustsHostCas: true, ca: theirs.cert } } }),
     route('ca.test', { to: { ...to, tls: { ca: theirs.cert } } }),
   ];
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-tls-'));
+  const directory = temporaryDirectory(t);
   // The archive's launcher names the host's CAs in this way.
   process.env['SSL_CERT_FILE'] = join(directory, 'host.pem');
   writeFileSync(process.env['SSL_CERT_FILE'], ofHost.cert);
@@ -78,7 +78,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await haproxy.stop();
     upstream.close();
     publicUpstream.close();
-    rmSync(directory, { recursive: true });
   });
   await haproxy.apply(
     { ...noRouting, listeners: [{ owner, port: 443, tls: true }], routes },

@@ -1,18 +1,16 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t from 'tap';
 import { Haproxy } from '../../../daemon/haproxy/haproxy.ts';
 import { noRouting } from '../../../daemon/haproxy/routing.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { ManualClock } from '../../../daemon/lib/testing/manual-clock.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 
 if (inPrivateNetwork(t, import.meta.url)) {
   await t.test('a change of the routes ends long requests after 30 minutes, but a restart does not', async (t) => {
-    const directory = mkdtempSync(join(tmpdir(), 'balsa-replaced-'));
+    const directory = temporaryDirectory(t);
     const clock = new ManualClock();
     const logger = createLogger('haproxy', 'error');
     const options = { dataDir: directory, runDir: directory, trustedProxies: [], proxyProtocol: false, onLost() {} };
@@ -21,7 +19,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.teardown(async () => {
       await haproxy.stop();
       pod.close();
-      rmSync(directory, { recursive: true });
     });
 
     const owner = { kind: 'Ingress', metadata: { namespace: 'a', name: 'a' } };

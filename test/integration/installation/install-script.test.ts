@@ -6,15 +6,14 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { installOnHost } from '../../../scripts/lib/debian.ts';
 import { projectRoot as root } from '../../../scripts/lib/project-files.ts';
 import { writeSumsAndSignatures } from '../../../scripts/release/signing.ts';
@@ -39,8 +38,7 @@ case "$*" in *--wrong*) exit 2 ;; esac
 `;
 
 function makeHost(t: Test) {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-install-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   chmodSync(directory, 0o755);
   const at = (path: string): string => join(directory, path);
   const write = (path: string, content: string | Buffer): void => {

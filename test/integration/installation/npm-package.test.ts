@@ -4,17 +4,15 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { nodeOptions } from '../../../scripts/node-options.mjs';
 import { createTestNodesOf, requireRoot } from '../../harness/test-node.ts';
@@ -27,9 +25,8 @@ requireRoot();
 t.setTimeout(1_800_000);
 t.jobs = 1;
 
-const directory = mkdtempSync(join(tmpdir(), 'balsa-npm-'));
+const directory = temporaryDirectory(t);
 chmodSync(directory, 0o755);
-t.teardown(() => rmSync(directory, { recursive: true, force: true }));
 const clone = join(directory, 'clone');
 freshClone(clone);
 

@@ -1,22 +1,13 @@
 // A node's part of `balsactl upgrade`, on a disk of its own and with a stand-in for systemd.
 import { execFileSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { crowdedJournal } from '../../../ctl/installation/testing/crowded-journal.ts';
 import { smallArchive } from '../../../ctl/upgrade/testing/small-archive.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { NodeUpgrader } from '../../../daemon/upgrade/node-upgrader.ts';
 import { UpgradeStep_Action as Action, UpgradeStep } from '../../../proto/generated/balsa/control/v1/upgrades.ts';
 import { unmountBelow } from '../../harness/namespace.ts';
@@ -39,10 +30,9 @@ const programs = {
 
 /** A host with an old release, and an archive whose daemon is the script `balsad`. */
 function createHost(t: Test, balsad: string) {
-  const root = mkdtempSync(join(tmpdir(), 'balsa-guard-'));
+  const root = temporaryDirectory(t);
   t.teardown(() => {
     unmountBelow(root);
-    rmSync(root, { recursive: true });
   });
   const env = { PATH: `${root}/bin:${process.env['PATH']}` };
   const sh = (script: string) => execFileSync('sh', ['-ec', script], { cwd: root, encoding: 'utf8' }).trim();

@@ -1,17 +1,7 @@
 // The steps of an image's repair, on a containerd without a node.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  truncateSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, renameSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import t from 'tap';
@@ -20,12 +10,13 @@ import { importArchive } from '../../../daemon/kubelet/images/import-archive.ts'
 import { architecture } from '../../../daemon/kubelet/node/host-facts.ts';
 import { dockerArchive, ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
 t.setTimeout(300_000);
 
-const directory = mkdtempSync(join(tmpdir(), 'balsa-layers-'));
+const directory = temporaryDirectory(t);
 const at = (path: string): string => join(directory, path);
 const [socket, archive, blobs] = [at('socket'), at('image.tar'), at('root/io.containerd.content.v1.content/blobs')];
 const disabled = ['grpc.v1.cri', 'internal.v1.opt', 'nri.v1.nri'].map((name) => `io.containerd.${name}`);
@@ -39,7 +30,6 @@ t.teardown(async () => {
   containerd.ref();
   containerd.kill();
   await exited;
-  rmSync(directory, { recursive: true });
 });
 
 const ctr = async (...args: string[]): Promise<string> =>

@@ -1,11 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path, { join } from 'node:path';
 import t from 'tap';
 import { routingAnnotation } from '../../../daemon/apimachinery/balsa/pod-network.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { cni } from './lab/cni.ts';
 import { Agent, run } from './lab/lab.ts';
@@ -29,13 +28,12 @@ function countArrivals(namespace: string): () => number {
 }
 
 if (inPrivateNetwork(t, import.meta.url)) {
-  const directory = mkdtempSync(path.join(tmpdir(), 'balsa-nodes-'));
+  const directory = temporaryDirectory(t);
   const processes: ChildProcess[] = [];
   const agents: Agent[] = [];
   t.teardown(async () => {
     for (const one of processes) one.kill('SIGKILL');
     await Promise.all(agents.map((agent) => agent.stop()));
-    rmSync(directory, { recursive: true, force: true });
   });
 
   // The test's own namespace is the router between two links.

@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
@@ -11,6 +10,7 @@ import { routingAnnotation } from '../../../daemon/apimachinery/balsa/pod-networ
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { loadNetlink } from '../../../daemon/netlink/netlink.ts';
 import { keyFileOf } from '../../../daemon/network/wireguard/key.ts';
 import { requireWireguard } from '../../../daemon/network/wireguard/wg.ts';
@@ -33,13 +33,12 @@ const nodeObject = (name: string, number: number, ips: string[]) => ({
 });
 
 if (inPrivateNetwork(t, import.meta.url)) {
-  const directory = mkdtempSync(path.join(tmpdir(), 'balsa-wireguard-'));
+  const directory = temporaryDirectory(t);
   const processes: ChildProcess[] = [];
   const agents: Agent[] = [];
   t.teardown(async () => {
     for (const one of processes) one.kill('SIGKILL');
     await Promise.all(agents.map((agent) => agent.stop()));
-    rmSync(directory, { recursive: true, force: true });
   });
   const startAgent = async (name: string, namespace?: string) => {
     const agent = await Agent.start(name, namespace);

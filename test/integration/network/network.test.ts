@@ -1,11 +1,12 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { networkInterfaces, tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
 import path from 'node:path';
 import { pino } from 'pino';
 import t from 'tap';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { type KernelEvent, loadNetlink } from '../../../daemon/netlink/netlink.ts';
 import { virtualAddress } from '../../../daemon/netlink/virtual-address.ts';
 import { guardPodsAfterReboot } from '../../../daemon/network/guard/after-reboot.ts';
@@ -42,14 +43,11 @@ async function addPod(
 
 if (inPrivateNetwork(t, import.meta.url)) {
   const netlink = loadNetlink();
-  const directory = mkdtempSync(path.join(tmpdir(), 'balsa-network-'));
+  const directory = temporaryDirectory(t);
   const confDir = path.join(directory, 'net.d');
   const agents: Agent[] = [];
   const running: Network[] = [];
-  t.teardown(async () => {
-    await Promise.all(agents.map((agent) => agent.stop()));
-    rmSync(directory, { recursive: true, force: true });
-  });
+  t.teardown(() => Promise.all(agents.map((agent) => agent.stop())));
   run('ip', 'netns', 'add', 'bn-world');
   run(
     'ip',

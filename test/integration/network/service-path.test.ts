@@ -1,9 +1,7 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { pino } from 'pino';
 import t from 'tap';
 import { endpointslices, namespaces, nodes, services } from '../../../daemon/apimachinery/types/resources.ts';
@@ -17,6 +15,7 @@ import { apiMetricsText } from '../../../daemon/lib/metrics/metrics.ts';
 import { nativeProgram } from '../../../daemon/lib/native-addon.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually, lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { removeNetwork } from '../../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../../daemon/proxy/proxy.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
@@ -70,7 +69,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     health: { host: '127.0.0.1', port: 10_256 },
     logger,
   });
-  const runDir = mkdtempSync(join(tmpdir(), 'balsa-dns-'));
+  const runDir = temporaryDirectory(t);
   const dnsOptions = {
     client,
     runDir,
@@ -83,7 +82,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
   t.teardown(async () => {
     await Promise.all([proxy.stop(), dns.stop(), lab.stop()]);
     await stopResponder(runDir);
-    rmSync(runDir, { recursive: true });
   });
   await Promise.all([proxy.synced, dns.listening, dns.synced]);
 

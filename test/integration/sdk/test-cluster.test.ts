@@ -1,8 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
@@ -11,6 +10,7 @@ import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { persistentvolumeclaims, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { processesWith } from '../../../daemon/lib/processes.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { createCa } from '../../../sdk/test-cluster/process/certificate.ts';
 
 /** The built `balsa/testing`. npm-package.test.ts runs the guide's examples from the installed package. */
@@ -19,7 +19,7 @@ const { startCluster } = await import(entry);
 t.setTimeout(600_000);
 t.jobs = 1;
 
-const directory = mkdtempSync(join(tmpdir(), 'balsa-testing-'));
+const directory = temporaryDirectory(t);
 const temporary = join(directory, 'tmp');
 mkdirSync(temporary);
 process.env['TMPDIR'] = temporary;
@@ -29,10 +29,7 @@ const remains = () => [
 ];
 
 const cluster = await startCluster({ nodes: [{ labels: { 'node-role.kubernetes.io/worker': '' }, cpus: 4 }, {}, {}] });
-t.teardown(async () => {
-  await cluster.stop();
-  rmSync(directory, { recursive: true, force: true });
-});
+t.teardown(() => cluster.stop());
 
 const run = promisify(execFile);
 const env = { PATH: process.env['PATH'], TMPDIR: temporary, HOME: directory, KUBECONFIG: cluster.kubeconfigPath };

@@ -1,31 +1,19 @@
 import { execFileSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { removeTree } from '../../../daemon/host/files.ts';
 import { isMountPoint, unmountBelow } from '../../../daemon/host/mount-table.ts';
 import { pinSubPath } from '../../../daemon/kubelet/container/sub-path.ts';
 import { localVolume } from '../../../daemon/kubelet/volumes/local-volume.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { inspectVolume, writeIdentity } from '../../../daemon/volumes/directories/node/identity.ts';
 import { planVolumes } from '../../../daemon/volumes/directories/node/uninstall.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 
 function sandbox(t: Test) {
-  const root = mkdtempSync(join(tmpdir(), 'balsa-mounts-'));
-  t.teardown(async () => {
-    await unmountBelow(root);
-    rmSync(root, { recursive: true });
-  });
+  const root = temporaryDirectory(t);
+  t.teardown(() => unmountBelow(root));
   const at = (path: string): string => join(root, path);
   const mount = (path: string, ...how: string[]): void => {
     mkdirSync(at(path), { recursive: true });

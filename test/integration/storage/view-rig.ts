@@ -2,13 +2,13 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { labels } from '../../../daemon/host/container-labels.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { PodFreezes } from '../../../daemon/volumes/backups/node/reading/pod-freezes.ts';
 import { type ReadOnlyMount, withReadOnlyMount } from '../../../daemon/volumes/backups/node/reading/read-volume.ts';
 
@@ -51,8 +51,7 @@ export const isFrozen = (cgroup: string): boolean =>
 /** A volume on `disk`, whose pod is not running yet. */
 export function createRig(t: Test, disk: string): Rig {
   const uid = randomUUID();
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-view-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true, force: true }));
+  const dataDir = temporaryDirectory(t);
   const path = join(disk, `pvc-${uid}_default_data`);
   for (const directory of [path, join(dataDir, 'kubelet/pods', uid)]) mkdirSync(directory, { recursive: true });
   const cgroup = join('/sys/fs/cgroup', cgroups.cgroup2 ? '' : 'freezer', `kubepods/pod${uid}`);

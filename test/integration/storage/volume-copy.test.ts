@@ -1,11 +1,11 @@
 // The two ends of a copy between nodes, with the real rsync, joined by a socket.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { wrapperFor } from '../../../daemon/volumes/backups/node/reading/private-mount.ts';
 import { Interrupted } from '../../../daemon/volumes/operations/node/copy/copy-program.ts';
 import { commonOptions, receivePass } from '../../../daemon/volumes/operations/node/copy/receiver.ts';
@@ -30,13 +30,12 @@ async function socketPair(path: string): Promise<[Socket, Socket]> {
 }
 
 function copier(t: Test, targetType?: string) {
-  const root = mkdtempSync(join(tmpdir(), 'balsa-copy-'));
+  const root = temporaryDirectory(t);
   const [source, target] = [join(root, 'source'), join(root, 'target')];
   for (const directory of [source, target]) mkdirSync(directory);
   if (targetType) execFileSync('mount', ['-t', ...targetType.split(' '), 'none', target]);
   t.teardown(() => {
     if (targetType) execFileSync('umount', [target]);
-    rmSync(root, { recursive: true });
   });
   const view = '/run/balsa-volumes/test';
   async function pass(

@@ -1,21 +1,11 @@
 // `balsactl migrate volumes`: the files of another cluster's volumes fill the volumes that wait for them.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { importedVolume } from '../../../ctl/migrate/volumes/imported-volume.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { sh } from '../../harness/commands.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import {
@@ -35,8 +25,7 @@ t.setTimeout(600_000);
 t.test('volumes are filled from the directories of another cluster', async (t) => {
   t.setTimeout(600_000);
   const node = createTestNode(t);
-  const storage = mkdtempSync(join(tmpdir(), 'balsa-old-'));
-  t.teardown(() => rmSync(storage, { recursive: true, force: true }));
+  const storage = temporaryDirectory(t);
   const smallDisk = mountFileSystem(t, 'ext4', 16);
   await node.start(180_000);
 

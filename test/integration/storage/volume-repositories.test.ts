@@ -1,6 +1,5 @@
 // The leader prunes, checks and test-restores the repositories of agents' volumes, with the real restic.
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
@@ -8,6 +7,7 @@ import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
 import { DiskReserve } from '../../../daemon/host/disk-reserve.ts';
 import { systemClock as clock } from '../../../daemon/lib/clock.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { resticActions } from '../../../daemon/volumes/backups/leader/repository-actions.ts';
 import { backUpDirectory } from '../../../daemon/volumes/backups/restic/back-up.ts';
 import { listBackups } from '../../../daemon/volumes/backups/restic/backups.ts';
@@ -16,8 +16,7 @@ import { addEntry, repositoryIn } from '../../../daemon/volumes/backups/restic/v
 import { createRepository } from '../../harness/restic-repository.ts';
 
 t.setTimeout(300_000);
-const dataDir = mkdtempSync(join(tmpdir(), 'balsa-repositories-'));
-t.teardown(() => rmSync(dataDir, { recursive: true }));
+const dataDir = temporaryDirectory(t);
 const path = join(dataDir, 'files');
 mkdirSync(path);
 const main = { location: join(dataDir, 'main'), password: 'password', env: {} };

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { eventually, eventuallySucceeds, soon, until } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import {
   type EmbeddedStoreOptions,
   type RunningStore,
@@ -150,12 +151,11 @@ t.test('a follower that a full disk has left behind says so without being read, 
   const cluster = await TestCluster.start(3, patient);
   const leader = await cluster.leader();
   const follower = cluster.members.find(({ running }) => running!.store !== leader)!;
-  const disk = mkdtempSync(join(tmpdir(), 'balsa-full-'));
+  const disk = temporaryDirectory(t);
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', disk]);
   t.teardown(async () => {
     await cluster.stop();
     execFileSync('umount', ['--lazy', disk]);
-    rmSync(disk, { recursive: true });
   });
   await cluster.stopMember(follower);
   cpSync(follower.options.dataDir, join(disk, 'store'), { recursive: true });

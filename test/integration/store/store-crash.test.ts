@@ -1,11 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { seed } from '../../../daemon/lib/testing/seed.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { Random } from '../../rigs/simulation/random.ts';
 
@@ -39,8 +38,7 @@ async function writeUntilKilled(
 }
 
 t.test('what was acknowledged before a kill -9 is there after it, at its revision', async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-crash-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory(t);
   const acknowledged = new Map<string, number>();
   const random = new Random(seed);
   for (let round = 0; round < 5; round++) {

@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import type { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
 import { openStore } from '../../../daemon/store/embedded/native.ts';
@@ -12,8 +12,7 @@ import { flipBit, largest, middleOfRecords } from './store-files.ts';
 
 t.setTimeout(180_000);
 const logger = createLogger('test', 'silent');
-const directory = mkdtempSync(join(tmpdir(), 'balsa-damage-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 const contentOf = (name: string) => Buffer.from(name.repeat(400));
 
 async function filled(name: string, keys: number) {

@@ -1,12 +1,12 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
@@ -15,7 +15,7 @@ import { freePorts } from '../../harness/free-ports.ts';
 // Both listeners with mutual TLS: members find each other, clients need a certificate of the store's own authority.
 
 const logger = createLogger('test', 'fatal');
-const directory = mkdtempSync(join(tmpdir(), 'balsa-tls-'));
+const directory = temporaryDirectory(t);
 const now = new Date();
 const authority = await createCa('etcd-ca', now);
 const stranger = await createCa('another-ca', now);
@@ -42,10 +42,7 @@ const members = await Promise.all(
     }),
   ),
 );
-t.teardown(async () => {
-  await Promise.all(members.map((member) => member.stop()));
-  rmSync(directory, { recursive: true });
-});
+t.teardown(() => Promise.all(members.map((member) => member.stop())));
 const endpoint = `https://127.0.0.1:${ports[2]}`;
 
 t.test('members replicate over mutual TLS', async (t) => {

@@ -1,7 +1,6 @@
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -11,6 +10,7 @@ import { configFromArguments, withSwitchValues } from '../../../config/config.ts
 import { dockerSocketOf } from '../../../config/runtime-options.ts';
 import { createLogger } from '../../../lib/logger.ts';
 import { eventually } from '../../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../lib/testing/temporary-directory.ts';
 import { HollowRuntime } from '../../hollow/hollow-runtime.ts';
 import { openImageStore } from '../../images/image-store.ts';
 import { withLinkedLogs } from '../../logs/pod-logs.ts';
@@ -21,13 +21,6 @@ import { dockerProblem } from './docker-api.ts';
 import { dockerRuntime } from './docker-runtime.ts';
 
 const logger = createLogger('test', 'silent');
-
-/** Short enough for a socket. */
-function temporaryDirectory(t: Test): string {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-docker-'));
-  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
-}
 
 /** Stands in for dockerd. `answer` gets the body of each request. */
 async function serveDocker(t: Test, socket: string, answer: (body: Buffer) => string = () => 'OK'): Promise<void> {

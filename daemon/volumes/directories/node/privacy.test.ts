@@ -1,15 +1,15 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../../lib/logger.ts';
+import { temporaryDirectory } from '../../../lib/testing/temporary-directory.ts';
 import { closeParentsOf } from './privacy.ts';
 
 const logger = createLogger('test', 'silent');
 
 /** A volume as 0.6.0 has left it, in a directory that every account reaches. */
 function oldVolume(t: Test, ...neighbours: string[]) {
-  const root = mkdtempSync('/tmp/balsa-privacy-');
-  t.teardown(() => rmSync(root, { recursive: true }));
+  const root = temporaryDirectory(t, '/tmp');
   const path = join(root, 'disk/pvc-1_default_a');
   const disk = dirname(path);
   for (const name of ['pvc-1_default_a', '.balsa-identities', ...neighbours])

@@ -1,7 +1,6 @@
 import {
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -18,6 +17,7 @@ import { persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { pretendMounted } from '../../../kubelet/testing/mount-table.ts';
 import { createLogger } from '../../../lib/logger.ts';
+import { temporaryDirectory } from '../../../lib/testing/temporary-directory.ts';
 import { removeFence } from '../../directories/node/fence.ts';
 import { LocalPathGuard } from '../../directories/node/guard.ts';
 import { identityFile } from '../../directories/node/identity.ts';
@@ -57,8 +57,7 @@ const wasCut = (job: Promise<unknown>): Promise<boolean> =>
 /** A volume on node `a` with the file `old`, and an operation that has staged the file `new`. */
 async function staged(t: Test, type: 'Move' | 'Restore') {
   // The jobs sync their whole file system.
-  const root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'balsa-staging-'));
-  t.teardown(() => rmSync(root, { recursive: true }));
+  const root = temporaryDirectory(t, existsSync('/dev/shm') ? '/dev/shm' : tmpdir());
   const client = new FakeClient();
   const read = () => client.get(persistentvolumes, { name });
   const [a, b] = ['a', 'b'].map((nodeName) => {

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { isRunning, statOf } from '../../../../lib/processes.ts';
 import { eventually } from '../../../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../../lib/testing/temporary-directory.ts';
 import { type Examination, examineShim } from './examine-shim.ts';
 import { killShim, type Shim } from './shim-process.ts';
 
@@ -14,7 +14,7 @@ const checks = 3;
 
 /** A process that runs `script` stands for the shim. Its socket is ours, and answers only when the test says so. */
 async function silentShim(t: Test, script: string) {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-shim-'));
+  const directory = temporaryDirectory(t);
   const calls: Socket[] = [];
   const address = join(directory, 'socket');
   const server = createServer((socket) => calls.push(socket.on('error', () => {}))).listen(address);
@@ -24,7 +24,6 @@ async function silentShim(t: Test, script: string) {
     if (isRunning(pid)) process.kill(-pid, 'SIGKILL');
     for (const call of calls) call.destroy();
     server.close();
-    rmSync(directory, { recursive: true });
   });
   await once(child.stdout, 'data');
 

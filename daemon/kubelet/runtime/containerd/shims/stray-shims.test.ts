@@ -1,14 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { temporaryDirectory } from '../../../../lib/testing/temporary-directory.ts';
 import { endShim, findStrayShims } from './stray-shims.ts';
 
 t.test('a shim is stray when its bundle is gone, and only one of this containerd', async (t) => {
-  const bundles = mkdtempSync(join(tmpdir(), 'balsa-bundles-'));
-  t.teardown(() => rmSync(bundles, { recursive: true }));
+  const bundles = temporaryDirectory(t);
   const [bundle, neighbour] = ['first', 'neighbour'].map((name) => join(bundles, name));
   for (const directory of [bundle, neighbour]) mkdirSync(directory);
   const socket = `${bundle}.sock`;
