@@ -1,15 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ControlClient } from '../client/services.ts';
 import type { ObjectReference } from '../objects/objects.ts';
-import {
-  applyUndo,
-  planUndo,
-  type UndoApi,
-  type UndoPlan,
-  type UndoResult,
-  undoApi,
-  undoBackups,
-} from '../undo/index.ts';
+import { applyUndo, planUndo, type UndoApi, type UndoPlan, undoApi, undoBackups } from '../undo/index.ts';
 import { diffText } from './changes.ts';
 import type { Review } from './protocol.ts';
 
@@ -45,8 +37,7 @@ export class UndoReviews {
     if (plan === undefined)
       throw new Error('Not restored: the review has expired. Check the new diff, and confirm again.');
     this.#plans.delete(precondition);
-    const results: UndoResult[] = [];
-    for await (const result of applyUndo(this.#api, plan)) results.push(result);
+    const results = await Array.fromAsync(applyUndo(this.#api, plan));
     const notes = results.flatMap((result) => result.notes);
     const failures = results
       .filter(({ outcome }) => outcome === 'failed')

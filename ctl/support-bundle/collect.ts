@@ -51,12 +51,6 @@ async function attempt<T>(collected: Collected, part: string, read: () => Promis
   }
 }
 
-async function toArray<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const all: T[] = [];
-  for await (const item of items) all.push(item);
-  return all;
-}
-
 /** Each runs as a process of its own, which a timeout can end. */
 async function runCommands(collected: Collected, { flags, status }: Server, timeoutMs: number): Promise<void> {
   const { kubeconfig, context, server } = flags;
@@ -77,8 +71,8 @@ async function runCommands(collected: Collected, { flags, status }: Server, time
 /** Returns the nodes. */
 async function readObjects(collected: Collected, api: ApiReader, members: readonly string[]): Promise<Node[]> {
   const [nodes = [], namespaces = [], recent] = await Promise.all([
-    attempt(collected, 'the list of nodes, and the agents', () => toArray(listAll<Node>(api, '/api/v1/nodes'))),
-    attempt(collected, 'the list of namespaces', () => toArray(listAll<Namespace>(api, '/api/v1/namespaces'))),
+    attempt(collected, 'the list of nodes, and the agents', () => Array.fromAsync(listAll<Node>(api, '/api/v1/nodes'))),
+    attempt(collected, 'the list of namespaces', () => Array.fromAsync(listAll<Namespace>(api, '/api/v1/namespaces'))),
     attempt(collected, 'cluster/events.txt', () => readEvents(api)),
   ]);
   if (nodes.length > 0) collected.clusterFiles.set('versions.txt', printNodeVersions(nodes));

@@ -3,7 +3,7 @@ import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { calculateJwkThumbprint, FlattenedSign, type JWK } from 'jose';
 import { errorMessage } from '../lib/errors.ts';
-import { sendRequest, targetOf, textChunks } from '../transport/http/client.ts';
+import { readText, sendRequest, targetOf } from '../transport/http/client.ts';
 import type { ProxyAgent } from '../transport/http/proxy-agent.ts';
 import { AcmeError, type AcmeProblem, describeProblem, problemType, retryAfterMs } from './acme-error.ts';
 
@@ -131,8 +131,7 @@ export class AcmeRequests {
         timeoutMs: requestTimeoutMs,
         signal,
       });
-      let text = '';
-      for await (const chunk of textChunks(response, maxResponseBytes)) text += chunk;
+      const text = await readText(response, maxResponseBytes);
       const { statusCode: status = 0, headers } = response;
       this.#nonce = headers['replay-nonce']?.toString();
       const data = /^\s*\{/.test(text) ? JSON.parse(text) : text;

@@ -1,4 +1,5 @@
 import { networkInterfaces } from 'node:os';
+import { serviceKeyOf } from '../apimachinery/endpoint-slices.ts';
 import { internalIpsOf } from '../apimachinery/node-addresses.ts';
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
@@ -7,7 +8,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { Logger } from '../lib/logger.ts';
 import { LazyWatches } from './lazy-watches.ts';
 import { type ClusterNetwork, mayReach } from './reachability.ts';
-import { onChange, serviceOf } from './referenced-objects.ts';
+import { onChange } from './referenced-objects.ts';
 import type { Problem, Route, Upstream } from './routing.ts';
 
 export interface NetworkPoliciesOptions {
@@ -74,7 +75,7 @@ export class NetworkPolicies {
       policies,
       pods: allPods,
       services: allServices,
-      slicesOf: (key) => slices.filter((slice) => serviceOf(slice) === key),
+      slicesOf: (key) => slices.filter((slice) => serviceKeyOf(slice) === key),
       labelsOf: (namespace) => labels.get(namespace) ?? {},
       isNodeAddress: (address) => ofNodes.has(address),
     };

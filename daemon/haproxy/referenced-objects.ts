@@ -1,3 +1,4 @@
+import { serviceKeyOf } from '../apimachinery/endpoint-slices.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ConfigMap, Secret, Service } from '../apimachinery/types/core-v1.ts';
@@ -22,9 +23,6 @@ const firstReadTimeoutMs = 3000;
 
 /** Any other name is no object's, and would not be a name in a selector either. */
 const isObjectKey = (key: string): boolean => /^[a-z\d-]+\/[a-z\d.-]+$/.test(key);
-
-export const serviceOf = ({ metadata }: EndpointSlice): string =>
-  `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
 
 /** Calls `changed` with the old and the new state of each object that changes. */
 export function onChange<T>(informer: Informer<T>, changed: (object: T) => void, same?: (a: T, b: T) => boolean): void {
@@ -139,9 +137,9 @@ export class ReferencedObjects {
 
   #slices(informers: SharedInformers): Informer<EndpointSlice> {
     const informer = informers.informer(endpointslices);
-    informer.addIndex('service', (slice) => [serviceOf(slice)]);
+    informer.addIndex('service', (slice) => [serviceKeyOf(slice)]);
     onChange(informer, (slice) => {
-      if (this.#usedServices.has(serviceOf(slice))) this.#slicesChanged();
+      if (this.#usedServices.has(serviceKeyOf(slice))) this.#slicesChanged();
     });
     return informer;
   }

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { drainedLabel } from '../apimachinery/balsa/drained-label.ts';
+import { serviceNameLabel } from '../apimachinery/endpoint-slices.ts';
 import { addressesInUse, internalIpsOf } from '../apimachinery/node-addresses.ts';
 import { endpointslices, nodes, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -41,7 +42,6 @@ type Succession = Pick<AddressView, 'address' | 'order' | 'witnesses'> & {
   readonly predecessor: string | undefined;
 };
 
-const serviceNameLabel = 'kubernetes.io/service-name';
 /** How often an address that is held is announced again: a neighbour may have missed it, or heard another node meanwhile. */
 const repeatMs = 2000;
 /** The pace for a while after each change, when addresses are likely to move. */

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { findCondition, isConditionTrue, isPodTerminal } from '../apimachinery/conditions.ts';
+import { serviceKeyOf } from '../apimachinery/endpoint-slices.ts';
 import { hostPortsOf } from '../apimachinery/host-ports.ts';
 import { areAgentsInCloud } from '../apimachinery/node-addresses.ts';
 import { keyOf } from '../apimachinery/object-key.ts';
 import { formatTime } from '../apimachinery/time.ts';
 import type { Pod, Service } from '../apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import { endpointslices, nodes, pods, services } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
@@ -39,9 +39,6 @@ const resyncMs = 30_000;
 const everything = 'all';
 const byService = 'load-balancer-service';
 const byHostPort = 'load-balancer-host-port';
-
-const serviceKeyOf = ({ metadata }: EndpointSlice): string =>
-  `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
 
 const hostPortKeys = (pod: Pod): string[] =>
   isPodTerminal(pod) ? [] : hostPortsOf(pod).map((port) => `${pod.spec.nodeName} ${portKey(port)}`);

@@ -26,7 +26,7 @@ import { imagesOfPod } from '../kubelet/images/reference.ts';
 import { withTimeout } from '../lib/bounded-wait.ts';
 import { errorMessage } from '../lib/errors.ts';
 import { inProcessCaller, kubeletProxyPath } from '../rpc/rest-caller.ts';
-import { textChunks } from '../transport/http/client.ts';
+import { readText } from '../transport/http/client.ts';
 import { administrator } from './identities.ts';
 
 export interface ImageSourceAccess {
@@ -53,8 +53,7 @@ export async function askImageSource({ api, signal }: ImageSourceAccess, node: s
 
 export async function offerOf(relay: ImageSourceAccess, node: string, image: string): Promise<ImageOffer | undefined> {
   const body = await askImageSource(relay, node, { image });
-  let text = '';
-  for await (const chunk of textChunks(body, maxMessageBytes)) text += chunk;
+  const text = await readText(body, maxMessageBytes);
 
   const { offer } = JSON.parse(text) as { offer?: ImageOffer };
   if (offer !== undefined && !Array.isArray(offer?.grants)) throw new Error('its answer is malformed');

@@ -1,4 +1,5 @@
 import { isPodReady } from '../apimachinery/conditions.ts';
+import { serviceKeyOf } from '../apimachinery/endpoint-slices.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 
@@ -15,7 +16,7 @@ export const isLocalEndpoint = ({ nodeName, targetRef }: Endpoint, ownName: stri
 
 /** Does the EndpointSlice controller's job for this node's pods: their endpoints follow their readiness, or go if the pod is not there. */
 export function withLocalEndpoints(slice: EndpointSlice, { nodeName, pod, publishNotReady }: LocalPods): EndpointSlice {
-  const service = `${slice.metadata.namespace}/${slice.metadata.labels?.['kubernetes.io/service-name']}`;
+  const service = serviceKeyOf(slice);
   const endpoints = (slice.endpoints ?? []).flatMap((endpoint): Endpoint[] => {
     if (!isLocalEndpoint(endpoint, nodeName)) return [endpoint];
     const local = pod(endpoint.targetRef?.uid ?? '');

@@ -23,7 +23,6 @@ export interface NodeTopology {
 /** This node's addresses at which it is a Service's load balancer, by `namespace/name port/PROTOCOL`. */
 export type NodeFrontends = ReadonlyMap<string, readonly string[]>;
 
-export const serviceNameLabel = 'kubernetes.io/service-name';
 const proxyNameLabel = 'service.kubernetes.io/service-proxy-name';
 const headlessLabel = 'service.kubernetes.io/headless';
 const defaultAffinitySeconds = 10800;

@@ -36,7 +36,7 @@ export class ServiceRoutes {
     const clusterIps = new Set<string>();
     for (const rule of rules.ports.values()) clusterIps.add(rule.clusterIp);
     const before = this.#clusterIps;
-    if (known !== undefined && clusterIps.size === before.size && [...clusterIps].every((ip) => before.has(ip))) return;
+    if (known !== undefined && clusterIps.size === before.size && clusterIps.isSubsetOf(before)) return;
     this.#clusterIps = clusterIps;
     this.#present = undefined;
     const index = await ensureServiceLink(netlink);

@@ -1,14 +1,9 @@
+import { serviceNameLabel } from '../apimachinery/endpoint-slices.ts';
 import type { Node, Service } from '../apimachinery/types/core-v1.ts';
 import type { EndpointSlice } from '../apimachinery/types/discovery-v1.ts';
 import type { IsReachable } from '../node-loss/rules/endpoint-reachability.ts';
 import { type Reserved, withoutReserved } from './reserved-addresses.ts';
-import {
-  healthCheckOf,
-  type NodeFrontends,
-  type NodeTopology,
-  serviceNameLabel,
-  serviceRules,
-} from './service-port-rules.ts';
+import { healthCheckOf, type NodeFrontends, type NodeTopology, serviceRules } from './service-port-rules.ts';
 import type { HealthCheck, ServicePortRule, ServiceRules } from './service-rules.ts';
 
 /** The Service whose endpoints are the API servers. */

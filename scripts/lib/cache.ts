@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempDisposableSync, renameSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
@@ -15,15 +15,11 @@ export function cached(name: string, key: unknown, fill: (draft: string) => void
   const path = cachePath(name, key);
   if (existsSync(path)) return path;
   mkdirSync(cacheDirectory, { recursive: true });
-  const parent = mkdtempSync(`${path}.draft-`);
-  try {
-    const draft = join(parent, 'draft');
-    mkdirSync(draft, { mode: 0o755 });
-    fill(draft);
-    // Another process may have finished the same entry meanwhile.
-    if (!existsSync(path)) renameSync(draft, path);
-  } finally {
-    rmSync(parent, { recursive: true, force: true });
-  }
+  using parent = mkdtempDisposableSync(`${path}.draft-`);
+  const draft = join(parent.path, 'draft');
+  mkdirSync(draft, { mode: 0o755 });
+  fill(draft);
+  // Another process may have finished the same entry meanwhile.
+  if (!existsSync(path)) renameSync(draft, path);
   return path;
 }

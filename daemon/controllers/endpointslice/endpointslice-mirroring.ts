@@ -1,4 +1,5 @@
 import { isIPv6 } from 'node:net';
+import { serviceNameLabel } from '../../apimachinery/endpoint-slices.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { EndpointAddress, EndpointSubset, Endpoints, Service } from '../../apimachinery/types/core-v1.ts';
 import type { Endpoint, EndpointPort } from '../../apimachinery/types/discovery-v1.ts';
@@ -9,7 +10,7 @@ import { repackSubsets } from '../endpoints/endpoint-subsets.ts';
 import { groupByPorts, planSlices } from './desired-slices.ts';
 import { ManagedSlices, type SliceTemplate } from './managed-slices.ts';
 import { hasSelector } from './service-selection.ts';
-import { managedByLabel, serviceNameLabel } from './slice-labels.ts';
+import { managedByLabel } from './slice-labels.ts';
 import { triggerTimeAnnotation } from './trigger-time.ts';
 
 const managedBy = 'endpointslicemirroring-controller.k8s.io';

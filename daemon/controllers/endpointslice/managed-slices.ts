@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { serviceNameLabel } from '../../apimachinery/endpoint-slices.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { isControlledBy, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -13,7 +14,7 @@ import { joinKey, objectKey } from '../object-key.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import type { SliceChanges } from './desired-slices.ts';
 import type { AddressType } from './pod-endpoint.ts';
-import { managedByLabel, serviceNameLabel } from './slice-labels.ts';
+import { managedByLabel } from './slice-labels.ts';
 import { triggerTimeAnnotation } from './trigger-time.ts';
 import { WrittenSlices } from './written-slices.ts';
 

@@ -1,7 +1,7 @@
+import { serviceNameLabel } from '../../apimachinery/endpoint-slices.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import { isHeadless } from './pod-endpoint.ts';
 
-export const serviceNameLabel = 'kubernetes.io/service-name';
 export const managedByLabel = 'endpointslice.kubernetes.io/managed-by';
 export const headlessLabel = 'service.kubernetes.io/headless';
 

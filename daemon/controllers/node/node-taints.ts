@@ -52,7 +52,7 @@ function reconciled(
   const taints = node.spec?.taints ?? [];
   const isManaged = (taint: Taint): boolean => taint.effect === effect && managed.has(taint.key);
   const present = new Set(taints.filter(isManaged).map((taint) => taint.key));
-  if (present.size === wanted.size && [...wanted].every((key) => present.has(key))) return undefined;
+  if (present.size === wanted.size && wanted.isSubsetOf(present)) return undefined;
   const kept = taints.filter((taint) => !isManaged(taint) || wanted.has(taint.key));
   const added = [...wanted].filter((key) => !present.has(key));
   return [...kept, ...added.map((key) => ({ key, effect, timeAdded: formatTime(now) }))];

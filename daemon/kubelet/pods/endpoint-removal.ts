@@ -4,6 +4,7 @@
 // The pod's replacement starts meanwhile. So a pod is held only if the leader has found that it may run twice, which the
 // Service's slices tell, and only while another endpoint takes over its clients.
 import { readFile } from 'node:fs/promises';
+import { serviceKeyOf } from '../../apimachinery/endpoint-slices.ts';
 import { matchLabels } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Pod, Service } from '../../apimachinery/types/core-v1.ts';
@@ -45,9 +46,6 @@ function dropsWhenEnding({ metadata, spec }: Service, pod: Pod): boolean {
   return Object.keys(spec.selector ?? {}).length > 0 && matchLabels(spec.selector).matches(pod.metadata.labels);
 }
 
-const serviceOf = ({ metadata }: EndpointSlice): string =>
-  `${metadata.namespace}/${metadata.labels?.['kubernetes.io/service-name']}`;
-
 const isInService = ({ conditions }: Endpoint): boolean =>
   conditions?.serving !== false && conditions?.terminating !== true;
 
@@ -65,7 +63,7 @@ export class EndpointRemoval {
   constructor(options: EndpointRemovalOptions) {
     this.#options = options;
     this.#slices = options.informers.informer(endpointslices);
-    this.#slices.addIndex('service', (slice) => [serviceOf(slice)]);
+    this.#slices.addIndex('service', (slice) => [serviceKeyOf(slice)]);
   }
 
   /**

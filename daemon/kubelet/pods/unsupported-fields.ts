@@ -1,4 +1,5 @@
-import type { Container, Pod, SecurityContext } from '../../apimachinery/types/core-v1.ts';
+import { containersOf } from '../../apimachinery/pod-containers.ts';
+import type { Pod, SecurityContext } from '../../apimachinery/types/core-v1.ts';
 import type { KubeletContext } from '../context.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import { handlerHas, type RuntimeFeatures } from '../runtime/runtime-features.ts';
@@ -30,8 +31,6 @@ export function requireUserNamespace({ spec }: Pod, handler: string, features: R
     remedy: 'remove the field, or run containerd 2 on the node',
   });
 }
-
-const containersOf = ({ spec }: Pod): Container[] => [...(spec.initContainers ?? []), ...spec.containers];
 
 /** Charts often write these options as `{}`. */
 const setsOptions = (pod: Pod, field: keyof SecurityContext & ('seLinuxOptions' | 'windowsOptions')): boolean =>

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type Identity, isClusterAdministrator } from '../../apimachinery/identity.ts';
-import { textChunks } from '../../transport/http/client.ts';
+import { readText } from '../../transport/http/client.ts';
 import { type JobHost, type JobRunner, loadJobRunner } from '../../volumes/entries/node/index.ts';
 import {
   type JobReply,
@@ -36,8 +36,7 @@ export class VolumeJobsRoute implements StreamJobs {
   async handle(request: IncomingMessage, caller: Identity): Promise<JobReply> {
     admit(request, caller);
     if (this.#host.kubelet.simulation !== undefined) return { state: 'Failed', error: 'a simulated node has no files' };
-    let body = '';
-    for await (const chunk of textChunks(request, maxRequestBytes)) body += chunk;
+    const body = await readText(request, maxRequestBytes);
     return (await this.#load()).poll(JSON.parse(body));
   }
 

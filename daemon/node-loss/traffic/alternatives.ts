@@ -1,20 +1,18 @@
 // A reset helps a client only if its next connection finds another pod. Otherwise the client is better off waiting, as
 // on Kubernetes: its connection outlasts an outage of several minutes.
 
+import { serviceKeyOf } from '../../apimachinery/endpoint-slices.ts';
 import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
 import type { Informer } from '../../client/informer.ts';
 import { canonicalIp, isIpv6 } from '../../lib/ip.ts';
 import type { ConntrackEntry } from '../../netlink/netlink.ts';
-import { familyOf, serviceNameLabel } from '../../proxy/service-port-rules.ts';
+import { familyOf } from '../../proxy/service-port-rules.ts';
 import type { ServiceRules } from '../../proxy/service-rules.ts';
 import type { IsReachable } from '../rules/endpoint-reachability.ts';
 import { fastFailoverChoiceOf } from '../rules/fast-failover-annotation.ts';
 import { isTranslated } from './stuck-connections.ts';
 
 const serviceIndex = 'failover-service';
-
-const serviceOf = ({ metadata }: EndpointSlice): string =>
-  `${metadata.namespace}/${metadata.labels?.[serviceNameLabel]}`;
 
 const canonical = (ip = ''): string => (isIpv6(ip) ? canonicalIp(ip) : ip);
 
@@ -41,7 +39,7 @@ export class Alternatives {
   constructor(slices: Informer<EndpointSlice>, isReachable: IsReachable) {
     this.#slices = slices;
     this.#isReachable = isReachable;
-    slices.addIndex(serviceIndex, (slice) => [serviceOf(slice)]);
+    slices.addIndex(serviceIndex, (slice) => [serviceKeyOf(slice)]);
   }
 
   /** Notes the slice's unreachable endpoints. Returns whether its Service has, or has had, any. */
@@ -49,10 +47,10 @@ export class Alternatives {
     for (const endpoint of slice.endpoints ?? []) {
       if (this.#isReachable(endpoint, slice)) continue;
       const address = canonical(endpoint.addresses[0]);
-      this.#listedIn.getOrInsertComputed(address, () => new Set()).add(serviceOf(slice));
-      this.#affected.add(serviceOf(slice));
+      this.#listedIn.getOrInsertComputed(address, () => new Set()).add(serviceKeyOf(slice));
+      this.#affected.add(serviceKeyOf(slice));
     }
-    return this.#affected.has(serviceOf(slice));
+    return this.#affected.has(serviceKeyOf(slice));
   }
 
   /** To be called once all nodes are reachable. */

@@ -169,6 +169,13 @@ export async function* textChunks(response: IncomingMessage, maxBytes: number): 
   }
 }
 
+/** The whole of `textChunks`. */
+export async function readText(message: IncomingMessage, maxBytes: number): Promise<string> {
+  let text = '';
+  for await (const chunk of textChunks(message, maxBytes)) text += chunk;
+  return text;
+}
+
 export interface TextResponse {
   readonly code: number;
   readonly text: string;
@@ -177,7 +184,5 @@ export interface TextResponse {
 /** Sends a request and reads the whole response. */
 export async function requestText(request: HttpRequest & { readonly maxBytes: number }): Promise<TextResponse> {
   const response = await sendRequest(request);
-  let text = '';
-  for await (const chunk of textChunks(response, request.maxBytes)) text += chunk;
-  return { code: response.statusCode ?? 0, text };
+  return { code: response.statusCode ?? 0, text: await readText(response, request.maxBytes) };
 }

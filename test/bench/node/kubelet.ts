@@ -96,13 +96,9 @@ export async function startRuntime(
     ...runtimes,
   });
   await startOn(host, 'containerd', config);
-  const runtime = connectRuntime(`unix://${socket}`);
-  try {
-    await eventually('containerd answers', () => runtime.status());
-    await importLocalImages({ runtime, socket, images, logger });
-  } finally {
-    runtime.close();
-  }
+  using runtime = connectRuntime(`unix://${socket}`);
+  await eventually('containerd answers', () => runtime.status());
+  await importLocalImages({ runtime, socket, images, logger });
   return socket;
 }
 

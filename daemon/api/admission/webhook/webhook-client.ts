@@ -5,7 +5,7 @@ import type { WebhookClientConfig } from '../../../apimachinery/types/admissionr
 import type { Service } from '../../../apimachinery/types/core-v1.ts';
 import { BoundedCache, cacheBytes } from '../../../lib/bounded-cache.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
-import { sendRequest, type TextResponse, targetOf, textChunks } from '../../../transport/http/client.ts';
+import { readText, sendRequest, type TextResponse, targetOf } from '../../../transport/http/client.ts';
 import { type Dialer, DialingAgent } from '../../../transport/http/dialer.ts';
 import { ProxyAgent } from '../../../transport/http/proxy-agent.ts';
 import { keepAliveOptions } from '../../../transport/http/stale-connection.ts';
@@ -53,8 +53,7 @@ async function send(
     const { port, path } = targetOf(current);
     const leftMs = Math.max(1, Math.ceil(deadline - performance.now()));
     const response = await sendRequest({ ...request, port, path, timeoutMs: leftMs });
-    let text = '';
-    for await (const chunk of textChunks(response, maxAnswerBytes)) text += chunk;
+    const text = await readText(response, maxAnswerBytes);
     const [code, location] = [response.statusCode ?? 0, response.headers.location];
     if ((code !== 307 && code !== 308) || location === undefined) return { code, text };
     current = new URL(location, current);

@@ -14,5 +14,5 @@ export function claimsExcludedBy(pods: readonly Pod[]): Set<string> {
       if (claim !== undefined) (names?.includes(volume.name) ? excluded : wanted).add(`${metadata.namespace}/${claim}`);
     }
   }
-  return new Set([...excluded].filter((claim) => !wanted.has(claim)));
+  return excluded.difference(wanted);
 }

@@ -1,12 +1,11 @@
 // Why the growth of a replicated volume waits for its standby. The claim, `balsactl volume list` and `status` show this.
 import { dirname } from 'node:path';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
+import { mebibytes } from '../../../lib/mebibytes.ts';
 import { freeBytesOf } from '../../directories/rules/free-space.ts';
 import { bytesOf, growRequestAnnotation, sizeOf } from '../../directories/rules/size.ts';
 import { type NodeLookup, observeCopy, obstacleText } from './copy-health.ts';
 import { copyOn, peerOf, replicationOf } from './record.ts';
-
-const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** The primary's file grows first, so the standby needs the difference between the two files. */
 export function whyGrowthWaits(volume: PersistentVolume, nodeNamed: NodeLookup): string | undefined {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { apiError } from '../../../../apimachinery/api-error.ts';
 import { relay } from '../../../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../../../lib/errors.ts';
-import { openRequest, textChunks } from '../../../../transport/http/client.ts';
+import { openRequest, readText } from '../../../../transport/http/client.ts';
 import { DialingAgent } from '../../../../transport/http/dialer.ts';
 import { type JobRequest, jobStreamProtocol, volumeJobsPath } from '../../rules/job.ts';
 import { type Kubelets, kubeletOf, runJob, StepFailed } from '../node-jobs.ts';
@@ -36,10 +36,8 @@ function upgrade(
       resolve(socket);
     });
     request.on('response', async (response) => {
-      let text = '';
       try {
-        for await (const chunk of textChunks(response, maxRefusalBytes)) text += chunk;
-        reject(new Error(text));
+        reject(new Error(await readText(response, maxRefusalBytes)));
       } catch (error) {
         reject(error);
       }
