@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
-import net, { type AddressInfo, createServer, type Server as TcpServer } from 'node:net';
+import net, { createServer, type Server as TcpServer } from 'node:net';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -10,6 +10,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { Server, status } from '@grpc/grpc-js';
 import t from 'tap';
 import { type KubeconfigContext, writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { listenOnLoopback } from '../../daemon/lib/testing/listen.ts';
 import { type GrpcServerTls, serverCredentials } from '../../daemon/pki/testing/grpc-credentials.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { ControlService, type StatusRequest, StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
@@ -27,8 +28,7 @@ const directory = t.testdir();
 
 async function portOf(server: TcpServer): Promise<number> {
   server.on('connection', (socket) => socket.on('error', () => {}).unref());
-  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
-  return (server.address() as AddressInfo).port;
+  return listenOnLoopback(server.unref());
 }
 
 /** Without `answer`, the server lacks the control API's methods. */

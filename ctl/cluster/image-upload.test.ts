@@ -1,12 +1,11 @@
-import { once } from 'node:events';
 import type { RequestListener } from 'node:http';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { newCa, servingCertificate } from '../../daemon/api/testing/certificates.ts';
 import { writeKubeconfig } from '../../daemon/client/kubeconfig.ts';
+import { listenOnLoopback } from '../../daemon/lib/testing/listen.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { chooseUploadRoute } from './image-upload.ts';
 
@@ -22,9 +21,9 @@ async function apiServer(t: Test, onUpload: RequestListener, discoveryCode = 200
   const server = createServer(certificate, (request, response) =>
     request.url === '/api' ? response.writeHead(discoveryCode).end() : onUpload(request, response),
   );
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close().closeAllConnections());
-  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `https://127.0.0.1:${port}`;
   const config = writeKubeconfig('c', 'u', { server: url, ca: ca.cert, ...certificate });
   return { server, kubeconfig: join(t.testdir({ config }), 'config') };
 }

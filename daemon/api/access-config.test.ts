@@ -1,5 +1,4 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
@@ -7,6 +6,7 @@ import { json } from 'node:stream/consumers';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
 import { writeKubeconfig } from '../client/kubeconfig.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { parseAuthenticationConfig } from './authentication/authentication-config.ts';
 import { parseAuthorizationConfig } from './authorization/authorization-config.ts';
 import { newCa, servingCertificate } from './testing/certificates.ts';
@@ -35,8 +35,8 @@ const external = createServer(servingCertificate(ca, 'IP:127.0.0.1'), async (req
   };
   response.end(JSON.stringify(await answers[request.url]()));
 });
-await once(external.listen(0, '127.0.0.1'), 'listening');
-const base = `https://127.0.0.1:${external.address().port}`;
+const port = await listenOnLoopback(external);
+const base = `https://127.0.0.1:${port}`;
 
 const documentOf = (kind, fields) => JSON.stringify({ apiVersion: 'apiserver.config.k8s.io/v1', kind, ...fields });
 function write(name, text) {

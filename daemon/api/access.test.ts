@@ -1,12 +1,12 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
 import type { TokenReview } from '../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../apimachinery/types/authorization-v1.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { TestingHttp } from './testing/http.ts';
 import { startTestingServer } from './testing/server.ts';
@@ -50,8 +50,8 @@ const external = createServer(authority.servingCertificate('127.0.0.1'), (reques
     }
   })();
 });
-await new Promise<void>((resolve) => external.listen(0, '127.0.0.1', resolve));
-const issuerUrl = `https://127.0.0.1:${(external.address() as AddressInfo).port}`;
+const port = await listenOnLoopback(external);
+const issuerUrl = `https://127.0.0.1:${port}`;
 const webhook = { server: issuerUrl, ca: authority.ca };
 
 const tokenFile = join(directory, 'tokens.csv');

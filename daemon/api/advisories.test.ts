@@ -8,16 +8,12 @@ import { recentLines } from '../lib/recent-log-lines.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { clientCertificate, newCa } from './testing/certificates.ts';
 import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
-const server = await startTestingServer({ logLevel: 'trace' });
-const admin = new TestingHttp(server);
+const { server, http: admin } = await serveApi(t, { logLevel: 'trace' });
 const annPair = server.clientCertificate('ann', []);
 const ann = new TestingHttp(server, annPair);
-t.teardown(async () => {
-  await Promise.all([admin.close(), ann.close()]);
-  await server.stop();
-});
+t.teardown(() => ann.close());
 
 const core = '/api/v1/namespaces/default';
 const rbac = '/apis/rbac.authorization.k8s.io/v1';

@@ -1,17 +1,12 @@
 import t from 'tap';
 import { MemoryStore } from '../store/memory-store.ts';
 import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
 const store = new MemoryStore();
 // Revisions from before the server started: it cannot tell what happened then.
 for (let i = 0; i < 5; i++) await store.put({ key: Buffer.from('/elsewhere'), value: Buffer.from(String(i)) });
-const server = await startTestingServer({ store });
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { server, http } = await serveApi(t, { store });
 
 const cm = (name: string, extra: object = {}) => ({
   apiVersion: 'v1',

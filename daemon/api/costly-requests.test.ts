@@ -2,18 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import t from 'tap';
 import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
 // Requests that take minutes, or all memory, where work grows faster than what is sent. No clock is needed to see that.
 
 t.setTimeout(180_000);
-const server = await startTestingServer();
-const http = new TestingHttp(server);
+const { server, http } = await serveApi(t);
 const stranger = new TestingHttp(server, null);
-t.teardown(async () => {
-  await Promise.all([http.close(), stranger.close()]);
-  await server.stop();
-});
+t.teardown(() => stranger.close());
 
 const maps = '/api/v1/namespaces/default/configmaps';
 const templates = '/api/v1/namespaces/default/podtemplates';

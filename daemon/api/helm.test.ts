@@ -2,8 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
-import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
 const secrets = '/api/v1/namespaces/default/secrets';
 const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -36,12 +35,7 @@ const deployment = {
 
 t.test('the requests of a Helm release', async (t) => {
   t.setTimeout(120_000);
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { http } = await serveApi(t);
 
   const deployed = `${secrets}?labelSelector=name%3Dweb%2Cowner%3Dhelm%2Cstatus%3Ddeployed`;
   t.same((await http.get(deployed)).body.items, []);

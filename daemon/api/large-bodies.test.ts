@@ -12,14 +12,11 @@ import type { Answer } from './testing/http.ts';
 process.execArgv.push('--max-old-space-size=256');
 const { memoryBudget } = await import('./memory-budget.ts');
 process.execArgv.pop();
-const { startTestingServer } = await import('./testing/server.ts');
-const { TestingHttp } = await import('./testing/http.ts');
+const { serveApi } = await import('./testing/serve-api.ts');
 
 t.setTimeout(300_000);
 t.equal(memoryBudget.bodies, 4 * 2 ** 20);
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(() => http.close().then(server.stop));
+const { server, http } = await serveApi(t);
 
 const maps = '/api/v1/namespaces/default/configmaps?dryRun=All';
 const tls = { ca: server.ca, ...server.admin };

@@ -2,16 +2,10 @@ import t from 'tap';
 import { configmaps } from '../apimachinery/types/resources.ts';
 import { countTurns } from '../lib/testing/count-turns.ts';
 import { MemoryStore } from '../store/memory-store.ts';
-import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
 const store = new MemoryStore();
-const server = await startTestingServer({ store });
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { server, http } = await serveApi(t, { store });
 
 const cm = (name: string, extra: object = {}) => ({ metadata: { name }, data: { a: 'b' }, ...extra });
 

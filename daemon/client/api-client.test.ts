@@ -12,6 +12,7 @@ import {
   selfsubjectaccessreviews,
   serviceaccounts,
 } from '../apimachinery/types/resources.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import type { ApiClient } from './api-client.ts';
 import { createHttpsClient } from './https-client.ts';
 import { FakeClient } from './testing/fake-client.ts';
@@ -221,8 +222,7 @@ t.test('the HTTPS client', async (t) => {
     t.match(error.message, /no server can be reached: .*ECONNREFUSED/);
     lost.close();
     const plain = createServer((socket) => socket.destroy());
-    await new Promise<void>((resolve) => plain.listen(0, '127.0.0.1', resolve));
-    const { port } = plain.address() as { port: number };
+    const port = await listenOnLoopback(plain);
     const cut = createHttpsClient({ servers: [`https://127.0.0.1:${port}`], tls: { ca: server.ca } });
     t.equal((await failure(cut.get(namespaces, { name: namespace }))).reason, 'ServiceUnavailable');
     cut.close();

@@ -1,7 +1,7 @@
-import { once } from 'node:events';
 import { createServer } from 'node:net';
 import t from 'tap';
 import { configmaps, pods } from '../apimachinery/types/resources.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { startHollowNode } from './testing/hollow-node.ts';
 
 const node = await startHollowNode(t);
@@ -43,9 +43,9 @@ t.test('an ephemeral container is configured like any other', async (t) => {
 
 t.test("a TCP probe goes to its host, and a hook's tcpSocket fails", async (t) => {
   const server = createServer((socket) => socket.resume().on('error', () => socket.destroy()));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close());
-  const tcpSocket = { host: '127.0.0.1', port: server.address().port };
+  const tcpSocket = { host: '127.0.0.1', port };
   await node.run('probed', {}, { readinessProbe: { tcpSocket, periodSeconds: 1 } });
   await node.until('probed', ({ status }) => status?.containerStatuses?.[0]?.ready);
   await node.create('hooked', {}, { lifecycle: { postStart: { tcpSocket } } });

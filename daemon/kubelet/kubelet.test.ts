@@ -1,5 +1,6 @@
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
@@ -53,7 +54,7 @@ class Node {
       const pod = await this.get(name);
       if (accept(pod)) return pod;
       if (Date.now() > end) throw new Error(`pod stays ${JSON.stringify(pod.status)}`);
-      await new Promise((resolve) => setTimeout(resolve, 10));
+      await delay(10);
     }
   }
 
@@ -64,7 +65,7 @@ class Node {
         () => false,
       )
     )
-      await new Promise((resolve) => setTimeout(resolve, 10));
+      await delay(10);
   }
 
   async reasons(name: string): Promise<string[]> {
@@ -292,7 +293,7 @@ t.test('a kubelet that comes back finds its pods, starts nothing twice, and take
   await node.client.delete(pods, { namespace: 'default', name: 'goes' }, { gracePeriodSeconds: 0 });
   await node.start();
   t.teardown(() => node.stop());
-  while (node.runtime.sandboxes.size > 1) await new Promise((resolve) => setTimeout(resolve, 10));
+  while (node.runtime.sandboxes.size > 1) await delay(10);
   t.equal([...node.runtime.sandboxes.values()][0]?.config.metadata?.name, 'stays');
   t.notOk(
     [...node.runtime.containers.values()].some(({ config }) =>
@@ -460,7 +461,7 @@ t.test('a shorter grace period hurries the end of a pod', async (t) => {
   await node.create('p', { terminationGracePeriodSeconds: 600 });
   await node.until('p', ready);
   await node.client.delete(pods, { namespace: 'default', name: 'p' }, { gracePeriodSeconds: 600 });
-  while (graces.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
+  while (graces.length === 0) await delay(10);
   await node.client.delete(pods, { namespace: 'default', name: 'p' }, { gracePeriodSeconds: 1 });
   await node.untilGone('p');
   t.strictSame(graces, [600, 2]);
@@ -524,7 +525,7 @@ t.test('a pod that ends while its resize waits keeps the resources it had, and w
   await node.stop();
   await node.client.delete(pods, { namespace: 'default', name: 'p' });
   await node.start();
-  while (node.runtime.sandboxes.size > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+  while (node.runtime.sandboxes.size > 0) await delay(10);
   const deleted = await node.get('p');
   t.equal(pending(deleted), undefined);
   t.same(only(deleted)?.allocatedResources, { cpu: '10m' }, 'also for the next kubelet');
@@ -578,7 +579,7 @@ t.test('a pod that wants to be apart from the users of the host does not run as 
     const { items } = await node.client.list(events, { namespace: 'default' });
     return items.find(({ reason }) => reason === 'FailedCreatePodSandBox');
   };
-  while ((await failure()) === undefined) await new Promise((resolve) => setTimeout(resolve, 10));
+  while ((await failure()) === undefined) await delay(10);
   const why = "can't set `spec.hostUsers: false`, runtime does not support user namespaces";
   t.equal((await failure())?.message, `Failed to create pod sandbox: ${why}`);
   await node.stop();

@@ -1,13 +1,13 @@
-import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:https';
-import type { AddressInfo, Server } from 'node:net';
+import type { Server } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
 import { newCa, servingCertificate } from '../api/testing/certificates.ts';
 import { locationDigestOf } from '../config/backup-config.ts';
 import { configFromArguments } from '../config/config.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { trySettings } from './try-settings.ts';
 
 const directory = t.testdir();
@@ -24,9 +24,9 @@ function answer(request, response): void {
 }
 
 async function addressOf(server: Server & { closeAllConnections(): void }): Promise<string> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close().closeAllConnections());
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `127.0.0.1:${port}`;
 }
 
 const https = `https://${await addressOf(createServer(servingCertificate(authority, 'IP:127.0.0.1'), answer))}`;

@@ -1,9 +1,10 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { pod } from '../apimachinery/testing/objects.ts';
 import { createLogger } from '../lib/logger.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { askForBoundPods } from './bound-pods.ts';
 
 const common = { signal: new AbortController().signal, logger: createLogger('test', 'silent'), intervalMs: 1 };
@@ -17,10 +18,10 @@ async function listen(
       .resume()
       .end('no TLS'),
 ) {
-  const server = createServer(answer).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  const server = createServer(answer);
+  const port = await listenOnLoopback(server);
   t.teardown(() => void server.close());
-  return { server, url: `https://127.0.0.1:${(server.address() as AddressInfo).port}` };
+  return { server, url: `https://127.0.0.1:${port}` };
 }
 
 t.test('the wait lasts while a server listens, but not for ever', async (t) => {

@@ -2,7 +2,6 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import type { Node, Pod, PodAffinityTerm, PodSpec } from '../apimachinery/types/core-v1.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
-import { staticInformer } from '../client/testing/static-informer.ts';
 import { NominatedPods } from './nominated-pods.ts';
 import type { Cycle } from './plugin.ts';
 import { defaultPlugins } from './plugins.ts';
@@ -10,24 +9,9 @@ import { podInfoOf } from './pod-info.ts';
 import { findPreemption } from './preemption.ts';
 import { enoughNodes, PodPlacer } from './schedule-pod.ts';
 import { SchedulerCache } from './scheduler-cache.ts';
-import type { SchedulerListers } from './scheduler-listers.ts';
+import { emptyListers } from './testing/empty-listers.ts';
 
-const listers: SchedulerListers = {
-  namespaces: staticInformer(),
-  services: staticInformer(),
-  replicaSets: staticInformer(),
-  statefulSets: staticInformer(),
-  volumes: staticInformer(),
-  claims: staticInformer(),
-  storageClasses: staticInformer(),
-  csiNodes: staticInformer(),
-  csiDrivers: staticInformer(),
-  storageCapacities: staticInformer(),
-  resourceClaims: staticInformer(),
-  resourceSlices: staticInformer(),
-  deviceClasses: staticInformer(),
-  disruptionBudgets: staticInformer(),
-};
+const listers = emptyListers();
 const client = new FakeClient();
 
 interface World {

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import fs, { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createServer } from 'node:tls';
@@ -6,6 +5,7 @@ import t from 'tap';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
 import { beforeFileCall, failWith } from '../lib/testing/file-faults.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { startEmbeddedStore } from '../store/embedded/embedded.ts';
 import { encodeCommand, openStore } from '../store/embedded/native.ts';
@@ -70,8 +70,8 @@ t.test('a reset, and a restore of its snapshot', async (t) => {
   await t.rejects(resetCluster({ ...survivor, nodeName: 'n2' }, logger), /use --node-name n1/);
   const rotated = createServer(await createCa('rotated', new Date()));
   t.teardown(() => void rotated.close());
-  await once(rotated.listen(0, '127.0.0.1'), 'listening');
-  await t.rejects(resetCluster({ ...survivor, controlPort: rotated.address().port }, logger), /runs with other CAs/);
+  const port = await listenOnLoopback(rotated);
+  await t.rejects(resetCluster({ ...survivor, controlPort: port }, logger), /runs with other CAs/);
   const identity = readFileSync(join(dataDir, 'store/member.json'), 'utf8');
   await t.test('a reset that cannot save its snapshot changes nothing', async (t) => {
     beforeFileCall(t, fs.promises, 'open', failWith('ENOSPC', '.n1.part'));

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import t from 'tap';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { nextTurn } from '../lib/time-slices.ts';
 import { loadNetlink } from '../netlink/netlink.ts';
 import { acceptsPerTurn, addAcceptors, enableAcceptors } from './acceptors.ts';
@@ -12,11 +13,11 @@ t.test('connections that wait are accepted several in a turn', async (t) => {
     accepted++;
     socket.end();
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   const all = [server, ...addAcceptors(server, {}, 511)];
   t.teardown(() => Promise.all(all.map((each) => once(each.close(), 'close'))));
   const count = 4 * acceptsPerTurn;
-  for (let i = 0; i < count; i++) connect((server.address() as AddressInfo).port, '127.0.0.1');
+  for (let i = 0; i < count; i++) connect(port, '127.0.0.1');
   const totals = new Set<number>();
   for (; accepted < count; await nextTurn()) totals.add(accepted);
   t.ok(totals.size < count / 2, `${totals.size} turns`);

@@ -1,9 +1,9 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createConnection } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { eventually } from '../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { boundHeaders, UnfinishedRequests } from './unfinished-requests.ts';
 
 const maxBytes = 100_000;
@@ -17,14 +17,14 @@ server.on('upgrade', (_, socket) => {
 const accepted = [];
 server.on('connection', boundHeaders(server, new UnfinishedRequests(maxBytes)));
 server.on('connection', (socket) => accepted.push(socket));
-await once(server.listen(0, '127.0.0.1'), 'listening');
+const port = await listenOnLoopback(server);
 t.teardown(() => {
   for (const socket of accepted) socket.destroy();
   server.close();
 });
 
 function connect() {
-  const client = { socket: createConnection(server.address().port, '127.0.0.1'), received: '' };
+  const client = { socket: createConnection(port, '127.0.0.1'), received: '' };
   client.socket.on('error', () => {}).on('data', (chunk) => (client.received += chunk));
   return client;
 }

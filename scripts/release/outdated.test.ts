@@ -1,7 +1,6 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import t from 'tap';
+import { listenOnLoopback } from '../../daemon/lib/testing/listen.ts';
 import type { BundledProgram } from '../archive/bundled.ts';
 import { findOutdated } from './outdated.ts';
 
@@ -43,9 +42,9 @@ t.test('newer releases, ends of life and failed checks are reported', async (t) 
     if (headers.authorization !== undefined) pathsWithToken.add(url);
     response.writeHead(url in answers ? 200 : 404).end(JSON.stringify(answers[url]));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close().closeAllConnections());
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `http://127.0.0.1:${port}`;
   const feeds = { endOfLifeUrl: url, githubUrl: url, githubToken: 'token' };
 
   for (const [fields, expected] of cases) {

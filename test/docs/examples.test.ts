@@ -6,8 +6,7 @@ import { parseAuditPolicy } from '../../daemon/api/audit/policy.ts';
 import { parseAuthenticationConfig } from '../../daemon/api/authentication/authentication-config.ts';
 import { parseAuthorizationConfig } from '../../daemon/api/authorization/authorization-config.ts';
 import { parseEncryptionConfiguration } from '../../daemon/api/encryption/configuration.ts';
-import { TestingHttp } from '../../daemon/api/testing/http.ts';
-import { startTestingServer } from '../../daemon/api/testing/server.ts';
+import { serveApi } from '../../daemon/api/testing/serve-api.ts';
 import { readDocuments } from '../../daemon/apimachinery/yaml-reader.ts';
 import { createCrds } from '../../daemon/helm/crds.ts';
 import { parseProviderConfig } from '../../daemon/kubelet/images/credential-provider-config.ts';
@@ -39,12 +38,7 @@ const configurationFiles: Record<string, (text: string, at: string) => unknown> 
   EncryptionConfiguration: parseEncryptionConfiguration,
 };
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { server, http } = await serveApi(t);
 
 await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
 

@@ -1,13 +1,12 @@
 // Expiry and renewal. test/integration/balsactl/kubeconfigs.test.ts compares the fields with kubectl.
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { mock } from 'node:test';
 import t, { type Test } from 'tap';
 import { stringify } from 'yaml';
+import { listenOnLoopback } from '../../../daemon/lib/testing/listen.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { readFound } from '../find-kubeconfig.ts';
 import { loginRetryMs } from './credential.ts';
@@ -103,9 +102,9 @@ t.test('the oidc auth-provider', async (t) => {
       JSON.stringify({ id_token: idToken(Date.now() + hourMs), refresh_token: `refresh-${spent.length}` }),
     );
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close());
-  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `https://127.0.0.1:${port}`;
   const config = { 'idp-issuer-url': url, 'client-id': 'balsa', 'id-token': idToken(0), 'refresh-token': 'refresh-0' };
   const provider = (more: object) => () => ({ 'auth-provider': { name: 'oidc', config: { ...config, ...more } } });
 

@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { defaultAdmissionPlugins } from '../../config/admission-plugins.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { parseAdmissionConfig } from './admission-config.ts';
 
 const head = 'apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\nplugins:\n';
@@ -18,12 +17,7 @@ const directory = t.testdir({
 });
 
 async function serve(t, settings) {
-  const server = await startTestingServer({ settings });
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { http } = await serveApi(t, { settings });
   return http;
 }
 

@@ -2,14 +2,9 @@ import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { createSigningRequest } from '../../transport/tls/certificate.ts';
 import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { server, http } = await serveApi(t);
 
 await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
 const pods = '/api/v1/namespaces/default/pods';

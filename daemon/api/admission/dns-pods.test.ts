@@ -1,7 +1,6 @@
 import t from 'tap';
 import { ownDnsLabel } from '../../apimachinery/balsa/dns-service.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const policies = '/apis/networking.k8s.io/v1/namespaces/default/networkpolicies';
 const ports = [{ port: 53, protocol: 'UDP' }];
@@ -12,9 +11,7 @@ const policy = (name: string, peer: object) => ({
 });
 
 async function start(disabledParts: string[], labels: object = ownDnsLabel) {
-  const server = await startTestingServer({ settings: { disabledParts } });
-  const http = new TestingHttp(server);
-  t.teardown(() => http.close().then(() => server.stop()));
+  const { http } = await serveApi(t, { settings: { disabledParts } });
   const service = { metadata: { name: 'kube-dns', labels }, spec: { ports } };
   const { body } = await http.post('/api/v1/namespaces/kube-system/services', service);
   const warning = async () => (await http.post(`${policies}?dryRun=All`, policy('usual', dnsPods))).headers.warning;

@@ -4,14 +4,9 @@ import t from 'tap';
 import type { PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
 import { rule } from '../authorization/rules.ts';
 import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { server, http } = await serveApi(t);
 
 const rbac = 'rbac.authorization.k8s.io';
 let users = 0;

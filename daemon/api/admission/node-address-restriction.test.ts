@@ -1,8 +1,7 @@
 import t from 'tap';
 import { Agent, request } from 'undici';
 import { pod } from '../../apimachinery/testing/objects.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const network = {
   nodeName: 'server',
@@ -10,9 +9,7 @@ const network = {
   loadBalancerPool: ['192.0.2.110-192.0.2.119', '192.0.2.120', '2001:db8::100/120', '127.0.0.9'],
   podCidr: '10.244.0.0/16',
 };
-const server = await startTestingServer({ settings: { network } });
-const admin = new TestingHttp(server);
-t.teardown(() => admin.close().then(server.stop));
+const { server, http: admin } = await serveApi(t, { settings: { network } });
 
 const pods = '/api/v1/namespaces/default/pods';
 const internal = (...ips: string[]) => ips.map((address) => ({ type: 'InternalIP', address }));

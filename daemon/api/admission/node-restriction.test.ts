@@ -1,15 +1,11 @@
 import t from 'tap';
 import { attribute, ids, specRequest } from '../../apimachinery/testing/certificate-requests.ts';
 import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-const admin = new TestingHttp(server);
+const { server, http: admin } = await serveApi(t);
 const node = new TestingHttp(server, server.clientCertificate('system:node:n1', ['system:nodes']));
-t.teardown(async () => {
-  await Promise.all([admin.close(), node.close()]);
-  await server.stop();
-});
+t.teardown(() => node.close());
 
 const base = '/api/v1/namespaces/default';
 const containers = [{ name: 'c', image: 'i', env: [{ name: 'PASSWORD', value: 'marker' }] }];

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:http2';
 import { createServer, request } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import t from 'tap';
 import { soon } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -73,10 +73,10 @@ async function startExtension(clientCa: string) {
       }
     },
   );
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const port = await listenOnLoopback(server);
   return {
     seen,
-    port: (server.address() as AddressInfo).port,
+    port,
     caBundle: Buffer.from(authority.cert).toString('base64'),
     close: () =>
       new Promise<void>((resolve) => {

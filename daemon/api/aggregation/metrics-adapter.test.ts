@@ -1,10 +1,10 @@
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import * as resources from '../../apimachinery/types/resources.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 
 /** HPAs ask an adapter through the aggregator, as their own service account. */
@@ -31,7 +31,7 @@ const adapter = createServer(server.servingCertificate('127.0.0.1'), (request, r
   if (url === custom || url === external) response.end('{"kind":"APIResourceList","resources":[]}');
   else response.writeHead(found === undefined ? 404 : 200).end(JSON.stringify({ items }));
 });
-await new Promise<void>((resolve) => adapter.listen(0, '127.0.0.1', resolve));
+const port = await listenOnLoopback(adapter);
 
 const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
 t.teardown(async () => {
@@ -88,7 +88,7 @@ await t.test('without an adapter the HPA says what is missing', async (t) => {
 await t.test('with one, each type of metric scales', async (t) => {
   const spec = { type: 'ExternalName', externalName: 'localhost' };
   await admin.create(resources.services, { metadata: { namespace, name: 'adapter' }, spec });
-  const service = { namespace, name: 'adapter', port: (adapter.address() as AddressInfo).port };
+  const service = { namespace, name: 'adapter', port };
   for (const group of ['custom.metrics.k8s.io', 'external.metrics.k8s.io']) {
     const name = `v1beta1.${group}`;
     await admin.create(resources.apiservices, {

@@ -1,6 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import t from 'tap';
 import { findCondition } from '../../apimachinery/conditions.ts';
@@ -19,6 +18,7 @@ import {
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 
@@ -58,7 +58,7 @@ const extension = createServer(server.servingCertificate('127.0.0.1'), (request,
     (error) => response.writeHead(error.code).end(JSON.stringify(error.status)),
   );
 });
-await new Promise<void>((resolve) => extension.listen(0, '127.0.0.1', resolve));
+const port = await listenOnLoopback(extension);
 
 const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
 t.teardown(async () => {
@@ -96,7 +96,6 @@ async function setAvailable(isAvailable: boolean): Promise<void> {
   await soon('the check', () => server.api.aggregatedResources().unavailable.length === (isAvailable ? 0 : 1));
 }
 
-const { port } = extension.address() as AddressInfo;
 for (const [group, name] of [
   ['example.com', service.name],
   ['external.metrics.k8s.io', 'never-there'],

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import t, { type Test } from 'tap';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { createCa, issue, type KeyPair } from '../../transport/tls/certificate.ts';
 import type { Credentials } from './authenticator.ts';
 import { ClientCertificateAuthenticator } from './client-certificate.ts';
@@ -15,11 +15,11 @@ const sent: Record<string, string> = { 'x-remote-user': 'ann', 'x-remote-extra-e
 async function connection(t: Test, ca: KeyPair, from: number) {
   const pair = await issue(ca, { commonName: 'proxy', usages: ['client'], days: 1 }, inDays(from));
   const server = createServer({ ...ca, requestCert: true, rejectUnauthorized: false });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   connect({
     ...pair,
     host: '127.0.0.1',
-    port: (server.address() as AddressInfo).port,
+    port,
     rejectUnauthorized: false,
   }).resume();
   const [socket] = await once(server, 'secureConnection');

@@ -1,9 +1,8 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { once } from 'node:events';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { newCa, servingCertificate } from '../testing/certificates.ts';
 import { IdTokenVerifier } from './id-token.ts';
 
@@ -23,9 +22,9 @@ t.test('keys follow the issuer, and outlast its absence', async (t) => {
     response.statusCode = served === undefined ? 503 : 200;
     response.end(JSON.stringify({ issuer: issuerUrl, jwks_uri: issuerUrl, keys: served?.keys }));
   });
-  await once(issuer.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(issuer);
   t.teardown(() => issuer.close().closeAllConnections());
-  const issuerUrl = `https://127.0.0.1:${(issuer.address() as AddressInfo).port}`;
+  const issuerUrl = `https://127.0.0.1:${port}`;
   const verifier = new IdTokenVerifier({
     issuerUrl,
     audiences: ['cluster'],

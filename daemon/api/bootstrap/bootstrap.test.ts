@@ -1,7 +1,7 @@
 import t from 'tap';
 import { MemoryStore } from '../../store/memory-store.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
-import { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { startTestingServer } from '../testing/server.ts';
 
 /** Reports changes after the write that made them has been answered, as a store with a thread of its own does. */
@@ -15,12 +15,7 @@ class LateStore extends MemoryStore {
 }
 
 t.test('what the server has made for itself is told in every form', async (t) => {
-  const server = await startTestingServer({ store: new LateStore() });
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { http } = await serveApi(t, { store: new LateStore() });
   for (const path of ['/api/v1/namespaces/default', '/api/v1/namespaces/default/endpoints/kubernetes']) {
     // People get JSON that is written again, not as it is stored.
     t.match((await http.get(path, { 'user-agent': 'curl/8' })).body, { apiVersion: 'v1', kind: /./ }, path);
@@ -29,9 +24,7 @@ t.test('what the server has made for itself is told in every form', async (t) =>
 });
 
 t.test('a server that has only a loopback address is no endpoint, and that is no fault', async (t) => {
-  const server = await startTestingServer({ settings: { advertiseAddress: '127.0.0.1' } });
-  const http = new TestingHttp(server);
-  t.teardown(() => http.close().then(server.stop));
+  const { http } = await serveApi(t, { settings: { advertiseAddress: '127.0.0.1' } });
   const { code, body } = await http.get('/api/v1/namespaces/default/endpoints/kubernetes');
   t.same([code, body.subsets], [200, undefined]);
 });

@@ -1,8 +1,7 @@
 import t from 'tap';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { IPAddress } from '../../apimachinery/types/networking-v1.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { repairsOf } from './ip-addresses.ts';
 
 const service = (name: string, ...clusterIPs: string[]): Service =>
@@ -39,12 +38,7 @@ t.test('what is there and what is wanted', async (t) => {
 });
 
 t.test('each cluster IP has its object as long as the service has the address', async (t) => {
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { http } = await serveApi(t);
   const path = '/apis/networking.k8s.io/v1/ipaddresses';
   const events = http.watch(`${path}?watch=true`);
   /** The next event of an address: others may come between. */

@@ -1,6 +1,6 @@
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import t from 'tap';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { type Answer, TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -49,10 +49,10 @@ async function startConverter() {
       );
     });
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const port = await listenOnLoopback(server);
   return {
     config: {
-      url: `https://127.0.0.1:${(server.address() as AddressInfo).port}/convert`,
+      url: `https://127.0.0.1:${port}/convert`,
       caBundle: Buffer.from(authority.cert).toString('base64'),
     },
     fail: (now: boolean) => {

@@ -4,6 +4,7 @@ import { Discovery } from '../discovery/discovery.ts';
 import { OpenApi } from '../openapi/openapi.ts';
 import { StoredObject } from '../registry/stored-object.ts';
 import { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { startTestingServer } from '../testing/server.ts';
 import { customOpenApi } from './openapi.ts';
 
@@ -46,12 +47,7 @@ t.test('the work for CRDs grows with their number, not with its square', async (
   });
   const published = t.capture(OpenApi.prototype, 'setCustom', OpenApi.prototype.setCustom);
   const discoveries = t.capture(Discovery.prototype, 'update', Discovery.prototype.update);
-  const server = await startTestingServer({ store });
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { http } = await serveApi(t, { store });
   const groupVersions = () => published().map(({ args }) => args[0]);
   t.same(groupVersions().sort(), ['g0.example.com/v1', 'g1.example.com/v1'], 'a start publishes each group once');
   t.ok(discoveries().length < 5, 'and builds discovery a few times');

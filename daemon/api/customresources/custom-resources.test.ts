@@ -1,8 +1,8 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { soon } from '../../lib/testing/eventually.ts';
-import { type Answer, TestingHttp } from '../testing/http.ts';
-import { startTestingServer, type TestingServer } from '../testing/server.ts';
+import type { Answer, TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const widgets = '/apis/example.com/v1/namespaces/default/widgets';
@@ -95,12 +95,7 @@ const condition = (crd: Answer['body'], type: string) =>
 const established = (crd: Answer['body']) => condition(crd, 'Established')?.status === 'True';
 
 t.test('custom resources', async (t) => {
-  const server: TestingServer = await startTestingServer();
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { server, http } = await serveApi(t);
   const messages = ({ body }: Answer) =>
     body.details.causes.map((cause: { field: string; message: string }) => `${cause.field}: ${cause.message}`);
 

@@ -7,6 +7,7 @@ import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { soon } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { serverNameFor } from '../../lib/tls-server-names.ts';
 import { ServerChoice } from '../../membership/join/server-choice.ts';
@@ -33,10 +34,7 @@ const http = new TestingHttp(server);
 const apiPort = Number(new URL(server.api.url).port);
 t.teardown(() => http.close().then(server.stop));
 
-async function portOf(listener): Promise<number> {
-  await once(listener.listen(0, '127.0.0.1').unref(), 'listening');
-  return listener.address().port;
-}
+const portOf = (listener): Promise<number> => listenOnLoopback(listener.unref());
 
 /** A node behind a NAT. All have one address, at which this server finds nothing, and one pod address. */
 async function startNode(name: string) {

@@ -3,17 +3,13 @@ import t from 'tap';
 import { configmaps as configmapResource, pods } from '../../apimachinery/types/resources.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { startTestingServer } from '../testing/server.ts';
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
+const { server, http } = await serveApi(t);
 const slowUser = server.clientCertificate('slow', []);
 const slow = new TestingHttp(server, slowUser);
-t.teardown(async () => {
-  await slow.close();
-  await http.close();
-  await server.stop();
-});
+t.teardown(() => slow.close());
 
 const flowControl = '/apis/flowcontrol.apiserver.k8s.io/v1';
 const uidOf = async (path: string): Promise<string> => (await http.get(`${flowControl}/${path}`)).body.metadata.uid;

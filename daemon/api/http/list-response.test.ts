@@ -3,19 +3,13 @@ import { request } from 'undici';
 import { configmaps, storageclasses } from '../../apimachinery/types/resources.ts';
 import { writeYaml } from '../../apimachinery/yaml.ts';
 import { decodeObject } from '../protobuf/envelope.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const path = '/api/v1/namespaces/default/configmaps';
 const as = (form: string) => `application/json;as=${form};v=v1;g=meta.k8s.io`;
 
 t.test('a long list, made in pieces, is the list as a whole', async (t) => {
-  const server = await startTestingServer({ logLevel: 'silent' });
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { server, http } = await serveApi(t, { logLevel: 'silent' });
   const client = server.api.clientFor({ name: 'test', groups: ['system:masters'] });
   const annotations = { braces: '}{', quotes: '"}\\"\\', nested: '{"metadata":{}}' };
   for (let i = 0; i < 280; i++) {
@@ -65,12 +59,7 @@ t.test('a long list, made in pieces, is the list as a whole', async (t) => {
 });
 
 t.test('tables that tell one object by the others', async (t) => {
-  const server = await startTestingServer({ logLevel: 'silent' });
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { server, http } = await serveApi(t, { logLevel: 'silent' });
   const names = async (list: string): Promise<string[]> =>
     (await http.get(list, { accept: as('Table') })).body.rows.map(({ cells }: { cells: string[] }) => cells[0]);
   const classes = '/apis/storage.k8s.io/v1/storageclasses';
@@ -92,12 +81,7 @@ t.test('tables that tell one object by the others', async (t) => {
 });
 
 t.test('a client that leaves in the middle of a list costs nothing more', async (t) => {
-  const server = await startTestingServer({ logLevel: 'silent' });
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { server, http } = await serveApi(t, { logLevel: 'silent' });
   const client = server.api.clientFor({ name: 'test', groups: ['system:masters'] });
   for (let i = 0; i < 260; i++) {
     await client.create(configmaps, {

@@ -30,8 +30,7 @@ function send(
 }
 
 async function read(response: IncomingMessage): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of response) chunks.push(chunk as Buffer);
+  const chunks = await Array.fromAsync(response);
   return Buffer.concat(chunks);
 }
 

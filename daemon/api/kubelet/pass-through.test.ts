@@ -1,8 +1,8 @@
-import { EventEmitter, once } from 'node:events';
+import { EventEmitter } from 'node:events';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { requestText } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
 import { newCa, servingCertificate } from '../testing/certificates.ts';
@@ -21,9 +21,8 @@ async function afterOneRequest(t: Test, keepAlive: string) {
     if (used.has(socket)) socket.destroy();
     else socket.end('HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n');
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close().closeAllConnections());
-  const { port } = server.address() as AddressInfo;
   const upstream = {
     protocol: 'https',
     host: '127.0.0.1',

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { Agent, request as requestWith } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
 import { request } from 'undici';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { dialTcp } from '../../transport/dial.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
@@ -65,7 +65,7 @@ t.test('a page shows itself through the proxy', async (t) => {
       response.writeHead(200, { ...headers, 'content-encoding': 'gzip' }).end(gzipSync(page));
     } else response.writeHead(200, headers).end(page);
   });
-  await new Promise<void>((resolve) => web.listen(0, '127.0.0.1', resolve));
+  const port = await listenOnLoopback(web);
   const server = await startTestingServer({
     settings: { dial: ({ port }, signal) => dialTcp({ host: '127.0.0.1', port }, signal) },
   });
@@ -77,7 +77,6 @@ t.test('a page shows itself through the proxy', async (t) => {
     await server.stop();
   });
 
-  const { port } = web.address() as AddressInfo;
   await http.post('/api/v1/nodes', {
     metadata: { name: 'n' },
     status: { addresses: [{ type: 'InternalIP', address: '192.0.2.7' }] },

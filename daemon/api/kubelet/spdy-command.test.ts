@@ -1,15 +1,16 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { SpdyConnection, type SpdyStream } from '../../transport/spdy/connection.ts';
 import { dataFrameHead } from '../../transport/spdy/frames.ts';
 import { joinSpdyCommand } from './spdy-command.ts';
 
 async function socketPair(): Promise<[Socket, Socket]> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const near = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const server = createServer();
+  const port = await listenOnLoopback(server);
+  const near = connect(port, '127.0.0.1');
   const [far] = await once(server, 'connection');
   server.close();
   return [near, far];

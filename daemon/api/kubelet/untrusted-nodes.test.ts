@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import { syncBuiltinESMExports } from 'node:module';
-import type { AddressInfo } from 'node:net';
 import os from 'node:os';
 import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
@@ -10,6 +9,7 @@ import { connect, createServer as createTlsServer, type TLSSocket } from 'node:t
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { dialTcp } from '../../transport/dial.ts';
 import { SpdyConnection } from '../../transport/spdy/connection.ts';
 import { newCa, servingCertificate } from '../testing/certificates.ts';
@@ -39,10 +39,7 @@ const http = new TestingHttp(server);
 const apiPort = Number(new URL(server.api.url).port);
 t.teardown(() => http.close().then(server.stop));
 
-async function portOf(listener): Promise<number> {
-  await once(listener.listen(0, '127.0.0.1').unref(), 'listening');
-  return (listener.address() as AddressInfo).port;
-}
+const portOf = (listener): Promise<number> => listenOnLoopback(listener.unref());
 
 /** The kubelet of `liar` sends these bytes for any request, and keeps the connection open. */
 let answer = '';

@@ -245,8 +245,7 @@ t.test('a list that is cut off between two frames is an error', async (t) => {
   const client = connect(t, servers[0]);
   const openCollection = async (...request) => {
     const { headers, stream } = await client.openCollection(...request);
-    const chunks = [];
-    for await (const chunk of stream.bytes()) chunks.push(chunk);
+    const chunks = await Array.fromAsync(stream.bytes());
     return { headers, stream: { close() {}, bytes: () => [Buffer.concat(chunks).subarray(0, -12)] } };
   };
   const reader = withNetworkView(withOverrides(client, { openCollection })).listerWatcher(nodes, {});

@@ -1,14 +1,11 @@
 import t from 'tap';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 t.setTimeout(120_000);
 
 t.test("a namespace's flood of Events fills neither the store nor the others' share", async (t) => {
-  const server = await startTestingServer({ logLevel: 'silent', settings: { maxStoredBytes: '4Mi' } });
-  const http = new TestingHttp(server);
-  t.teardown(() => http.close().then(server.stop));
+  const { http } = await serveApi(t, { logLevel: 'silent', settings: { maxStoredBytes: '4Mi' } });
   const path = (namespace: string) => `/api/v1/namespaces/${namespace}/events`;
   const record = (namespace: string, name: string, message = '') =>
     http.post(path(namespace), { metadata: { name }, involvedObject: { kind: 'Pod', namespace, name }, message });

@@ -6,8 +6,7 @@ import { eventually } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { customRows } from '../customresources/custom-descriptor.ts';
 import { resourceRows } from '../resources/table.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { selectionOf, selects } from './selection.ts';
 import { encodeForStore, StoredObject } from './stored-object.ts';
 import { dropUnpacked } from './unpacked-texts.ts';
@@ -71,9 +70,7 @@ t.test('packed objects stay outside the heap, however they are read', async (t) 
 t.test('clients get what they wrote, also from a server that has only read it from the store', async (t) => {
   const store = new MemoryStore();
   const serve = async () => {
-    const server = await startTestingServer({ store, logLevel: 'silent' });
-    const http = new TestingHttp(server);
-    t.teardown(() => http.close().then(server.stop));
+    const { server, http } = await serveApi(t, { store, logLevel: 'silent' });
     return { http, client: server.api.clientFor({ name: 'admin', groups: ['system:masters'] }) };
   };
   const [writer, reader] = [await serve(), await serve()];

@@ -1,8 +1,7 @@
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 t.setTimeout(120_000);
 
@@ -13,9 +12,7 @@ let names = 0;
 
 async function serve(t, store = new MemoryStore()) {
   const settings = { maxStoredBytes: '8Mi', disableAdmissionPlugins: ['ServiceAccount'] };
-  const server = await startTestingServer({ store, logLevel: 'silent', settings });
-  const http = new TestingHttp(server);
-  t.teardown(() => http.close().then(server.stop));
+  const { http } = await serveApi(t, { store, logLevel: 'silent', settings });
   const create = async (path: string, object: object, metadata: object) => {
     const { code, text } = await http.post(path, { ...object, metadata: { name: `n-${names++}`, ...metadata } });
     if (code !== 201 && !text.includes('StorageLimitReached')) throw new Error(text);

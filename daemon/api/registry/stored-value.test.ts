@@ -2,8 +2,7 @@ import t from 'tap';
 import { recentLines } from '../../lib/recent-log-lines.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { encodeObject } from '../protobuf/envelope.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const line = (object: object) => Buffer.from(`${JSON.stringify(object)}\n`);
 const metadata = { name: 'a', namespace: 'default', uid: '1' };
@@ -38,9 +37,7 @@ const values = {
 t.test('what kube-apiserver has stored is served, and can be changed', async (t) => {
   const store = new MemoryStore();
   for (const [key, value] of Object.entries(values)) await store.put({ key: Buffer.from(`/registry/${key}`), value });
-  const server = await startTestingServer({ store });
-  const http = new TestingHttp(server);
-  t.teardown(() => http.close().then(server.stop));
+  const { http } = await serveApi(t, { store });
 
   const { body } = await http.get('/api/v1/namespaces/default/persistentvolumeclaims/a');
   t.same(

@@ -1,8 +1,8 @@
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';
 import t from 'tap';
 import { podMetricsResource } from '../../controllers/autoscaling/pod-metrics.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 import { NodeUsage, type StatsSummary } from './usage.ts';
@@ -70,7 +70,7 @@ t.test('metrics.k8s.io is served from what kubelets measure', async (t) => {
   const kubelet = createServer(server.kubeletCertificate('n1', '127.0.0.1'), (_, response) =>
     response.end(JSON.stringify(summary(250))),
   );
-  await new Promise<void>((resolve) => kubelet.listen(0, '127.0.0.1', resolve));
+  const port = await listenOnLoopback(kubelet);
   t.teardown(async () => {
     kubelet.closeAllConnections();
     kubelet.close();
@@ -82,7 +82,7 @@ t.test('metrics.k8s.io is served from what kubelets measure', async (t) => {
   await http.patch('/api/v1/nodes/n1/status', 'merge-patch+json', {
     status: {
       addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
-      daemonEndpoints: { kubeletEndpoint: { Port: (kubelet.address() as AddressInfo).port } },
+      daemonEndpoints: { kubeletEndpoint: { Port: port } },
     },
   });
   for (const name of ['web', 'new']) {

@@ -1,14 +1,8 @@
 // Fields that the API server itself acts on, drops or refuses.
 import t from 'tap';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { http } = await serveApi(t);
 
 const core = '/api/v1/namespaces/default';
 await http.post(`${core}/serviceaccounts`, { metadata: { name: 'default' } });

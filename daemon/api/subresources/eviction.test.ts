@@ -1,13 +1,7 @@
 import t from 'tap';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { http } = await serveApi(t);
 const pods = '/api/v1/namespaces/default/pods';
 const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
 const merge = 'merge-patch+json';

@@ -1,13 +1,7 @@
 import t from 'tap';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { http } = await serveApi(t);
 const path = '/apis/apps/v1/namespaces/default/deployments';
 
 t.test('scaling and annotating a deployment', async (t) => {

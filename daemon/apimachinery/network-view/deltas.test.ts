@@ -31,8 +31,7 @@ t.test('a large batch is several frames, which are read from chunks of any size'
     const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) =>
       bytes.subarray(at * size, (at + 1) * size),
     );
-    const frames = [];
-    for await (const frame of readFrames(chunks)) frames.push(frame);
+    const frames = await Array.fromAsync(readFrames(chunks));
     t.same(
       frames.map(({ revision }) => revision),
       [0, 0, 0, 2 ** 40],

@@ -1,21 +1,18 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
-import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
+import { createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
 import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js';
 import t from 'tap';
 import { RuntimeError } from '../../host/runtime-error.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { connectRuntime } from '../runtime/cri.ts';
 import { probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } from './handlers.ts';
 
 const container = { name: 'c', ports: [{ name: 'web', containerPort: 8080 }] };
-const listen = (server: Server) =>
-  new Promise<number>((resolve) =>
-    server.listen(0, '127.0.0.1', () => resolve((server.address() as AddressInfo).port)),
-  );
 
 t.test('ports by number and name', async (t) => {
   t.equal(resolvePort(80, container), 80);
@@ -32,7 +29,7 @@ t.test('http', async (t) => {
     else response.writeHead(request.url === '/ok' ? 200 : 503);
     response.end(`${request.headers['user-agent']} ${request.headers['x-own']}`);
   });
-  const port = await listen(server);
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.closeAllConnections());
   t.teardown(() => server.close());
   const probe = (path: string, timeout = 30_000) =>
@@ -65,7 +62,7 @@ t.test('http', async (t) => {
 
 t.test('tcp', async (t) => {
   const server = createTcpServer();
-  const port = await listen(server);
+  const port = await listenOnLoopback(server);
   t.match(await probeTcp('127.0.0.1', port, 30_000), { outcome: 'success' });
   await new Promise((resolve) => server.close(resolve));
   t.match(await probeTcp('127.0.0.1', port, 30_000), {

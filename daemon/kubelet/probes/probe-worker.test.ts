@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
-import type { AddressInfo, Server } from 'node:net';
+import type { Server } from 'node:net';
 import t from 'tap';
 import type { Probe } from '../../apimachinery/types/core-v1.ts';
 import { eventually, until } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { PodFreezes } from '../../volumes/backups/node/reading/pod-freezes.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { runHook } from '../pods/lifecycle-hooks.ts';
@@ -15,9 +16,9 @@ const container = { name: 'c' };
 const stall = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close());
-  return (server.address() as AddressInfo).port;
+  return port;
 }
 
 t.test('a stall that outlasts the timeout fails no probe', async (t) => {

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { HttpError } from './http-error.ts';
 import { sendSystemLog } from './system-logs.ts';
 
@@ -18,10 +18,10 @@ t.test('the log files of a node, and nothing beside them', async (t) => {
       response.writeHead(error instanceof HttpError ? error.code : 500).end();
     });
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close().closeAllConnections());
   const get = async (path: string) => {
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
+    const url = `http://127.0.0.1:${port}${path}`;
     const response = await fetch(url, { redirect: 'manual' });
     const { status, headers } = response;
     return [status, headers.get('location') ?? headers.get('content-type'), await response.text()];

@@ -25,7 +25,7 @@ export const startHollowKubelet = (
 
 /** A kubelet on a hollow runtime and an API in memory, stopped when the test ends. Each pod has one container, named like it. */
 export async function startHollowNode(
-  t: { teardown(handler: () => Promise<void>): void },
+  t: { teardown(handler: () => unknown): void },
   hollow: HollowOptions = {},
   more: Partial<KubeletOptions> = {},
 ) {

@@ -8,6 +8,7 @@ import { staticInformer } from '../../client/testing/static-informer.ts';
 import type { Cycle, SchedulerPlugin } from '../plugin.ts';
 import { podInfoOf } from '../pod-info.ts';
 import { SchedulerCache } from '../scheduler-cache.ts';
+import { emptyListers } from '../testing/empty-listers.ts';
 import { imageLocality } from './image-locality.ts';
 import { interPodAffinity } from './inter-pod-affinity.ts';
 import { nodeAffinity } from './node-affinity.ts';
@@ -46,22 +47,7 @@ function ratings(plugin: SchedulerPlugin, wanting: Pod, nodes: readonly Node[], 
     pod: podInfoOf(wanting),
     cache,
     client: new FakeClient(),
-    listers: {
-      namespaces: staticInformer(),
-      services: staticInformer(services),
-      replicaSets: staticInformer(),
-      statefulSets: staticInformer(),
-      volumes: staticInformer(),
-      claims: staticInformer(),
-      storageClasses: staticInformer(),
-      csiNodes: staticInformer(),
-      csiDrivers: staticInformer(),
-      storageCapacities: staticInformer(),
-      resourceClaims: staticInformer(),
-      resourceSlices: staticInformer(),
-      deviceClasses: staticInformer(),
-      disruptionBudgets: staticInformer(),
-    },
+    listers: { ...emptyListers(), services: staticInformer(services) },
   };
   const infos = nodes.map(({ metadata }) => cache.node(metadata.name ?? '')!);
   const scorer = plugin.scorerFor?.(cycle, infos);

@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import t from 'tap';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { GrpcSession } from './client.ts';
 import { frame } from './framing.ts';
 import { grpcStatus } from './status.ts';
 
 t.test('calls to a server of another make', async (t) => {
   const server = createServer({ settings: { maxConcurrentStreams: 2 } });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const port = await listenOnLoopback(server);
+  const url = `http://127.0.0.1:${port}`;
   const session = new GrpcSession({ url, isThirdParty: true, maxResponseBytes: 10 });
   t.teardown(() => {
     session.close();
@@ -45,8 +45,8 @@ t.test('calls to a server of another make', async (t) => {
 
 t.test('a streamed response is whole, or the call fails', async (t) => {
   const server = createServer();
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const port = await listenOnLoopback(server);
+  const url = `http://127.0.0.1:${port}`;
   const session = new GrpcSession({ url, isThirdParty: true, maxResponseBytes: 3 });
   t.teardown(() => {
     session.close();

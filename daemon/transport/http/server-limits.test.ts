@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { type AddressInfo, connect } from 'node:net';
+import { connect } from 'node:net';
 import t from 'tap';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { connectionLimits, requestBytes, unauthenticatedConnections } from '../connection-limits.ts';
 import { limitConnections } from './server-limits.ts';
 
@@ -9,13 +10,13 @@ const server = createServer((request, response) => {
   if (request.url === '/healthz') response.end('ok');
 });
 limitConnections(server);
-await once(server.listen(0, '127.0.0.1'), 'listening');
+const port = await listenOnLoopback(server);
 t.teardown(() => server.close().closeAllConnections());
 
 const padding = 'x'.repeat(15_000);
 const beyondLimit = Math.ceil(connectionLimits.maxBufferedBytes / requestBytes([padding]));
 const requestFor = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: ${padding}\r\n\r\n`;
-const dial = () => connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {});
+const dial = () => connect(port, '127.0.0.1').on('error', () => {});
 
 t.test('requests that pile up cost their connection, and answered ones do not', async (t) => {
   const healthCheck = dial();

@@ -3,6 +3,7 @@
 // programs, and its changes to them are dropped. With --systemd it also sees systemd, which then manages pods' cgroups.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { shellQuote } from '../../../daemon/lib/shell-quote.ts';
 import { Switch } from '../namespace.ts';
 import { UmlMachine } from './uml-machine.ts';
 
@@ -12,7 +13,6 @@ const inherited = /^(PATH|HOME|XDG_CACHE_HOME|BALSA_(NATIVE_DIR|TEST_CRI|TEST_RE
 const variables = Object.entries(process.env)
   .map((entry) => entry.join('='))
   .filter((variable) => inherited.test(variable));
-const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 // Containers need pivot_root rather than chroot, and a temporary directory that is not on an overlay.
 const script = `cd /mnt; mkdir host changes work root
@@ -22,7 +22,7 @@ for part in proc sys dev run var/tmp var/log; do mount --rbind /$part root/$part
 ${withSystemd ? '' : 'mount -t tmpfs none root/run'}
 cd root; rm -f .dockerenv; mkdir .old; pivot_root . .old; umount -l /.old; mount --make-rshared /
 export TMPDIR=/var/tmp BALSA_LAB_SLOWNESS=10 TAP_TIMEOUT=3000
-env -C ${[process.cwd(), ...variables, ...command].map(quote).join(' ')}`;
+env -C ${[process.cwd(), ...variables, ...command].map(shellQuote).join(' ')}`;
 
 const wires = new Switch(`balsa-sw-uml-${process.pid}`, '10.79.4');
 process.on('exit', () => wires.destroy());

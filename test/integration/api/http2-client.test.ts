@@ -1,18 +1,17 @@
 // Versions of Node.js differ in how HTTP/2 streams end, so these run on the shipped one.
-import { once } from 'node:events';
 import { createServer } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import { pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { Http2Pool } from '../../../daemon/client/http2-pool.ts';
 import { createHttpsClient } from '../../../daemon/client/https-client.ts';
 import { textOf } from '../../../daemon/client/rest-client.ts';
+import { listenOnLoopback } from '../../../daemon/lib/testing/listen.ts';
 
 const body = '{"type":"ADDED","object":{}}\n{"type":"MODI';
 const server = createServer((_, response) => response.end(body));
-await once(server.listen(0, '127.0.0.1'), 'listening');
+const port = await listenOnLoopback(server);
 t.teardown(() => void server.close());
-const servers = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`];
+const servers = [`http://127.0.0.1:${port}`];
 
 t.test('a response that is complete before it is read arrives whole', async (t) => {
   const pool = new Http2Pool({ servers, tls: {} });

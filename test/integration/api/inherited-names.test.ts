@@ -1,6 +1,5 @@
 import t from 'tap';
-import { TestingHttp } from '../../../daemon/api/testing/http.ts';
-import { startTestingServer } from '../../../daemon/api/testing/server.ts';
+import { serveApi } from '../../../daemon/api/testing/serve-api.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
 import { comparable, differencesOf } from '../../rigs/differential/differences.ts';
 import { samples } from '../../rigs/differential/samples.ts';
@@ -9,12 +8,7 @@ import { titleOf, Variants, withVariant } from '../../rigs/differential/variants
 // In every field of every kind, as a text and as a key, a name that JavaScript's objects inherit counts as one that means nothing.
 
 t.setTimeout(3_600_000);
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
+const { http } = await serveApi(t);
 
 const twins = [
   ['constructor', 'constructoq'],

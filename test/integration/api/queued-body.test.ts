@@ -4,12 +4,12 @@ import { createServer, request } from 'node:http';
 import t from 'tap';
 import { Http1Exchange } from '../../../daemon/api/http/http1-exchange.ts';
 import { soon } from '../../../daemon/lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../../daemon/lib/testing/listen.ts';
 
 t.test('a body that has arrived in parts while its request waited is read whole', async (t) => {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  const server = createServer();
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close());
-  const { port } = server.address();
   const sent = request({ host: '127.0.0.1', port, method: 'POST', headers: { 'content-length': 4 }, agent: false });
   sent.write('ab');
   const [received, response] = await once(server, 'request');

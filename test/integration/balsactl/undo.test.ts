@@ -40,8 +40,7 @@ function balsactl(words: string, input = ''): Promise<{ code: number; out: strin
 
 const plan = (target: string, to?, through = api) => planUndo(through, parseReference(target, undefined, ''), to);
 async function apply(planned, through = api) {
-  const results = [];
-  for await (const result of applyUndo(through, planned)) results.push(result);
+  const results = await Array.fromAsync(applyUndo(through, planned));
   return results;
 }
 /** Returns the notes, and throws if a write fails. */

@@ -1,6 +1,5 @@
 // Where a HelmChart's chart and values come from.
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -10,6 +9,7 @@ import { carriedChartAnnotation, carriedChartMark } from '../../../daemon/apimac
 import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../../daemon/lib/testing/listen.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 import { demoChart, helmDirectory } from './charts.ts';
 import { key, startHelmLab } from './lab.ts';
@@ -62,9 +62,9 @@ function serve({ url, headers, socket }, response) {
 }
 
 async function listen(server) {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => void server.close());
-  return `127.0.0.1:${server.address().port}`;
+  return `127.0.0.1:${port}`;
 }
 const plain = await listen(createServer(serve));
 const tls = {

@@ -32,7 +32,7 @@ const masked = (text: string): string =>
 
 /** Returns a pattern for the whole output, in which a line `...` stands for any number of lines. */
 function patternOf(shown: readonly string[]): RegExp {
-  const literal = (line: string) => masked(line).replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
+  const literal = (line: string) => RegExp.escape(masked(line));
   return RegExp(`^${shown.map((line) => (line === '...' ? '(.*\n)*' : `${literal(line)}\n`)).join('')}$`);
 }
 

@@ -1,7 +1,7 @@
-import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { listenOnLoopback } from '../../../daemon/lib/testing/listen.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import { storeContract } from '../../../daemon/store/testing/store-contract.ts';
 import { freePorts, startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
@@ -60,8 +60,8 @@ t.test('etcd sends a busy server megabytes without waiting to hear from it', asy
     server.pipe(member).pipe(server);
     for (const socket of [server, member]) socket.unref().on('error', () => server.destroy());
   }).unref();
-  await once(relay.listen(0, '127.0.0.1'), 'listening');
-  const endpoints = [`127.0.0.1:${relay.address().port}`];
+  const port = await listenOnLoopback(relay);
+  const endpoints = [`127.0.0.1:${port}`];
   const store = new ExternalStore({ endpoints, timeout: 60_000, logger: createLogger('test', 'error') });
   t.teardown(() => store.stop().finally(() => etcd.stop()));
   await store.connect();

@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { listenOnLoopback } from '../../../daemon/lib/testing/listen.ts';
 import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
@@ -93,9 +93,7 @@ t.test('the external store reaches it', async (t) => {
 t.test('the external store believes no certificate that is for other addresses', async (t) => {
   const elsewhere = await issue(authority, { commonName: 'member', names: ['192.0.2.1'], usages, days: 1 }, now);
   const server = createTlsServer({ cert: elsewhere.cert, key: elsewhere.key, ALPNProtocols: ['h2'] });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as { port: number };
+  const port = await listenOnLoopback(server);
   const store = new ExternalStore({ endpoints: [`https://127.0.0.1:${port}`], tls, logger });
   await t.rejects(store.range({ key: Buffer.from('a') }), /does not match certificate/);
   await store.stop();

@@ -1,8 +1,7 @@
 import t from 'tap';
 import { pod } from '../../../apimachinery/testing/objects.ts';
 import type { PodSpec } from '../../../apimachinery/types/core-v1.ts';
-import { TestingHttp } from '../../testing/http.ts';
-import { startTestingServer } from '../../testing/server.ts';
+import { serveApi } from '../../testing/serve-api.ts';
 import { violations } from './checks.ts';
 import { noPodSecurityConfig } from './configuration.ts';
 import { podSecurity } from './pod-security.ts';
@@ -153,12 +152,7 @@ t.test("a namespace that this server's cache lacks is enforced all the same", as
 });
 
 t.test('namespaces enforce and warn', async (t) => {
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { http } = await serveApi(t);
   const wrong = { metadata: { name: 'wrong', labels: { [`${prefix}enforce`]: 'strict' } } };
   const refused = await http.post('/api/v1/namespaces', wrong);
   t.equal(refused.code, 422);

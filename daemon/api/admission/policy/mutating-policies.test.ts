@@ -1,18 +1,12 @@
 import t from 'tap';
 import { pod } from '../../../apimachinery/testing/objects.ts';
-import { TestingHttp } from '../../testing/http.ts';
-import { startTestingServer } from '../../testing/server.ts';
+import { serveApi } from '../../testing/serve-api.ts';
 
 const base = '/apis/admissionregistration.k8s.io/v1';
 const pods = '/api/v1/namespaces/default/pods';
 
 t.test('MutatingAdmissionPolicy', async (t) => {
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { http } = await serveApi(t);
   await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
   const policy = async (name: string, mutations: object[], extra: object = {}) => {
     const made = await http.post(`${base}/mutatingadmissionpolicies`, {

@@ -1,19 +1,13 @@
 import t from 'tap';
 import { eventually } from '../../../lib/testing/eventually.ts';
-import { TestingHttp } from '../../testing/http.ts';
-import { startTestingServer } from '../../testing/server.ts';
+import { serveApi } from '../../testing/serve-api.ts';
 
 const base = '/apis/admissionregistration.k8s.io/v1';
 const collection = '/api/v1/namespaces/default/configmaps';
 const configMap = (name: string, data: Record<string, string>) => ({ metadata: { name }, data });
 
 t.test('ValidatingAdmissionPolicy', async (t) => {
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-  });
+  const { server, http } = await serveApi(t);
   const policy = (name: string, spec: object) =>
     http.post(`${base}/validatingadmissionpolicies`, {
       metadata: { name },

@@ -1,8 +1,8 @@
-import { once } from 'node:events';
 import { createServer } from 'node:https';
 import { json } from 'node:stream/consumers';
 import t from 'tap';
 import { createCa } from '../../../../sdk/test-cluster/process/certificate.ts';
+import { listenOnLoopback } from '../../../lib/testing/listen.ts';
 import { WebhookClient } from './webhook-client.ts';
 
 t.test('paths and caBundles are read as by client-go, and redirects stay on the server', async (t) => {
@@ -14,13 +14,13 @@ t.test('paths and caBundles are read as by client-go, and redirects stay on the 
     if (location) response.writeHead(308, { location });
     response.end(JSON.stringify({ path: request.url, body }));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   const client = new WebhookClient(undefined as never, undefined as never);
   t.teardown(() => {
     client.stop();
     server.close();
   });
-  const origin = `https://127.0.0.1:${server.address().port}`;
+  const origin = `https://127.0.0.1:${port}`;
   const post = (path: string, trusted = ca.cert) =>
     client.post({ url: origin + path, caBundle: btoa(trusted) }, { a: 1 }, 30_000, false);
 

@@ -1,6 +1,6 @@
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import t from 'tap';
+import { listenOnLoopback } from '../../../lib/testing/listen.ts';
 import { createCa, issue } from '../../../transport/tls/certificate.ts';
 import { TestingHttp } from '../../testing/http.ts';
 import { startTestingServer } from '../../testing/server.ts';
@@ -55,8 +55,7 @@ async function startWebhook(answers: Record<string, Answer>) {
       );
     });
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   return {
     seen,
     /** `hangsUp`: no connection serves twice, as when an idle one is closed just as the next request comes. */

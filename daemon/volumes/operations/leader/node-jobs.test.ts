@@ -1,7 +1,7 @@
-import { once } from 'node:events';
 import { createServer } from 'node:https';
 import { connect } from 'node:net';
 import t from 'tap';
+import { listenOnLoopback } from '../../../lib/testing/listen.ts';
 import { DialingAgent } from '../../../transport/http/dialer.ts';
 import { createCa, issue } from '../../../transport/tls/certificate.ts';
 import { runJob } from './node-jobs.ts';
@@ -14,12 +14,12 @@ async function startKubelet(t, ...names) {
   const server = createServer(await issue(ca, { ...leaf, usages: ['server'], days: 1 }, new Date()), (_, response) =>
     response.end(JSON.stringify({ state: 'Done', result: ++kubelet.requests })),
   );
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   const agent = new DialingAgent({ ca: ca.cert, keepAlive: true });
   t.teardown(() => server.close().closeAllConnections());
   const status = {
     addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
-    daemonEndpoints: { kubeletEndpoint: { Port: server.address().port } },
+    daemonEndpoints: { kubeletEndpoint: { Port: port } },
   };
   const dialerFor = (key, address) => ({ key, dial: async () => connect(address) });
   const kubelets = { client: { get: async () => ({ status }) }, agent, dialerFor };

@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import type { Test } from 'tap';
 import { Http1Exchange } from '../../../../api/http/http1-exchange.ts';
 import { createLogger } from '../../../../lib/logger.ts';
+import { listenOnLoopback } from '../../../../lib/testing/listen.ts';
 import { BackupGateway, type GatewayAccess } from '../gateway.ts';
 import { gatewayPath } from '../job-messages.ts';
 
@@ -17,10 +16,9 @@ export async function startTestGateway(t: Test, tokens: Record<string, GatewayAc
   const logger = Object.assign(Object.create(createLogger('gateway', 'error')), { warn });
   const gateway = new BackupGateway({ authorize, spoolDirectory: tmpdir(), logger });
   const server = createServer((request, response) => void gateway.handle(new Http1Exchange(request, response)));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close().closeAllConnections());
   t.teardown(() => gateway.stop());
-  const { port } = server.address() as AddressInfo;
   return {
     port,
     warnings,
