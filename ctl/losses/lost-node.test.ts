@@ -1,6 +1,7 @@
 import t from 'tap';
 import { node } from '../../daemon/apimachinery/testing/objects.ts';
-import { reportedVolume } from '../../daemon/volumes/replication/rules/testing/reported-volume.ts';
+import { deviceWith, reportedVolume } from '../../daemon/volumes/replication/rules/testing/reported-volume.ts';
+import { conclude } from '../why/conclusion.ts';
 import { HeldFacts } from '../why/held-facts.ts';
 import { unhealthyObjects } from '../why/index.ts';
 import { checkObject } from '../why/kinds.ts';
@@ -8,6 +9,7 @@ import { thoroughFacts } from '../why/testing/thorough-facts.ts';
 import { walkFrom } from '../why/walk.ts';
 import { outlookOf, outOfServiceTaint } from './lost-node.ts';
 import { appPod, cluster, lostNode, ownedBy, owner, unreachable, withClaim } from './testing/lost-node.ts';
+import { checkReplication } from './volume-findings.ts';
 
 const aMinuteAgo = new Date(0).toISOString();
 const tainted = lostNode('MachineUnreachable', 'Unknown', { ...unreachable, timeAdded: aMinuteAgo });
@@ -105,19 +107,37 @@ t.test('a pod follows its replicated volume, and is offered no backup', async (t
   t.match(sayWith('Outdated'), /^never.*bring b back.*use-copy data -n default --node a, which loses/);
 });
 
+const both = { b: 'Current', a: 'Current' } as const;
+const suspended = { b: deviceWith({ isSuspended: true }) };
+
 t.test('why warns of a volume with one copy, and blames one that waits', async (t) => {
   const [{ metadata, spec }] = cluster.persistentvolumeclaims;
   const persistentvolumeclaims = [
     { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec, status: { phase: 'Bound' } },
   ];
-  const causesOf = (pod, states) => {
-    const facts = thoroughFacts({ ...cluster, persistentvolumeclaims, persistentvolumes: [reportedVolume(states)] });
+  const causesOf = (pod, states, reports = {}) => {
+    const facts = thoroughFacts({
+      ...cluster,
+      persistentvolumeclaims,
+      persistentvolumes: [reportedVolume(states, reports)],
+    });
     return walkFrom(pod, checkObject, facts).map(({ id, level }) => `${id} ${level}`);
   };
   const pending = { ...appPod(withClaim), status: { phase: 'Pending' } };
   t.strictSame(causesOf(appPod(withClaim), { b: 'Current', a: 'Current' }), []);
   t.strictSame(causesOf(appPod(withClaim), { b: 'Current' }), ['VolumeReplication will-break']);
-  t.strictSame(causesOf(appPod(withClaim), { a: 'Current' }), ['VolumeReplication will-break'], 'it is paused');
+  t.strictSame(causesOf(appPod(withClaim), both, suspended), ['VolumeReplication will-break'], 'it is paused');
   t.strictSame(causesOf(pending, { b: 'Current' }), ['Starting waiting']);
   t.strictSame(causesOf(pending, { b: 'Disputed' }), ['VolumeReplication down']);
+});
+
+t.test('a paused volume is a wait that warns', async (t) => {
+  const volume = reportedVolume(both, suspended);
+  const causes = walkFrom(volume, checkReplication, thoroughFacts(cluster));
+  const answer = conclude(
+    { object: { name: 'data' }, state: '', causes, checked: [], notChecked: [] },
+    causes[0],
+    false,
+  );
+  t.match(answer, { verdict: 'progressing', causes: [{ id: 'VolumeReplication', severity: 'waiting', warns: true }] });
 });

@@ -33,6 +33,7 @@ export function checkReplication(volume: PersistentVolume, { facts }: { readonly
   return {
     id: 'VolumeReplication',
     level: levels[health.state],
+    ...(health.state === 'Paused' && { warns: true as const }),
     summary: `the volume ${verdictText(health)}`,
     evidence: health.copies.map(copyLine),
     next: health.next,

@@ -37,13 +37,14 @@ const outputWords: Readonly<Record<Level, { cause: Pick<ShownCause, 'severity' |
   note: { cause: { severity: 'note' }, verdict: 'healthy' },
 };
 
-function printable({ id, level, summary, evidence, next, command, objects, path }: TracedCause): ShownCause {
+function printable({ id, level, warns, summary, evidence, next, command, objects, path }: TracedCause): ShownCause {
   const offered = typeof command === 'object' ? command.isTried && command.line : command;
   const lines = evidence.flatMap((text) => text.split(/\r?\n/)).filter((text) => text.trim() !== '');
   const more = lines.length > maxEvidenceLines ? [`and ${lines.length - maxEvidenceLines} more lines`] : [];
   return {
     id,
     ...outputWords[level].cause,
+    ...(warns && { warns }),
     summary: line(summary),
     evidence: [...lines.slice(0, maxEvidenceLines).map(line), ...more],
     ...(next === undefined ? {} : { next: step(next) }),

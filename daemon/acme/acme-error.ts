@@ -1,3 +1,4 @@
+import type { EventCause } from '../apimachinery/balsa/event-cause.ts';
 /** A problem document: RFC 8555, 6.7. */
 export interface AcmeProblem {
   readonly type?: string;
@@ -13,6 +14,7 @@ export interface FailureDetails {
   readonly retryAfterMs?: number | undefined;
   /** The hosts that are to blame, if the others are not. */
   readonly hosts?: readonly string[];
+  readonly cause?: EventCause;
   readonly problem?: AcmeProblem | undefined;
 }
 

@@ -1,4 +1,5 @@
 import { certificateEvents, certManagerAnnotationOf, isIssuedByCertManager } from '../apimachinery/balsa/acme.ts';
+import { causeDetails } from '../apimachinery/balsa/event-cause.ts';
 import { splitKey } from '../apimachinery/object-key.ts';
 import type { Secret } from '../apimachinery/types/core-v1.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
@@ -45,14 +46,15 @@ export class CertificateEvents {
       if (certManagerAnnotationOf(owner) && isIssuedByCertManager(this.#secret(key))) continue;
       const outcome = outcomeFor(owner, refusal, shared);
       if (outcome === undefined) continue;
-      const { reason, message } = outcome;
+      const { reason, message, cause } = outcome;
       const type = certificateEvents[reason];
       const id = `${owner.metadata?.uid} ${message}`;
       const last = this.#told.get(key)?.get(id);
       const isDue = last === undefined || (type === 'Warning' && now - last >= repeatWarningsMs);
       const related = { apiVersion: 'v1', kind: 'Secret', ...splitKey(key) };
       const subject = related.name === '' ? 'no secret' : `secret ${related.name}`;
-      if (isDue) this.#recorder.event(owner, type, reason, `${subject}: ${message}`, { related });
+      if (isDue)
+        this.#recorder.event(owner, type, reason, `${subject}: ${message}`, { related, ...causeDetails(cause) });
       if (last === undefined && reason === 'CertificateFailed')
         this.#logger.warn({ secret: key, err: message }, 'cannot issue a certificate');
       told.set(id, isDue ? now : last);

@@ -1,4 +1,5 @@
 import type { CertificateReason } from '../apimachinery/balsa/acme.ts';
+import type { EventCause } from '../apimachinery/balsa/event-cause.ts';
 import type { IngressNodeChoice } from '../apimachinery/balsa/ingress-nodes.ts';
 import { digest } from '../haproxy/encoding.ts';
 import { errorMessage } from '../lib/errors.ts';
@@ -15,6 +16,7 @@ import { certificateOf, getSecret, type IssuedCertificate, isForeign, secretData
 export interface Outcome {
   readonly reason: CertificateReason;
   readonly message: string;
+  readonly cause?: EventCause | undefined;
   /** When there is something to do again. */
   readonly nextAt?: number;
 }
@@ -37,15 +39,17 @@ const hostsText = (hosts: readonly string[]): string =>
 /** One failed order of an attempt. */
 interface Setback {
   readonly message: string;
+  readonly cause: EventCause | undefined;
   readonly retryAfterMs: number;
   readonly blamed: readonly string[];
 }
 
-function summaryOf(setbacks: readonly Setback[]): Pick<Failure, 'message' | 'retryAfterMs' | 'limitedHosts'> {
+function summaryOf(setbacks: readonly Setback[]): Pick<Failure, 'message' | 'cause' | 'retryAfterMs' | 'limitedHosts'> {
   const limits = setbacks.filter(({ retryAfterMs }) => retryAfterMs > 0);
   const isOfHosts = limits.length > 0 && limits.every(({ blamed }) => blamed.length > 0);
   return {
     message: [...new Set([setbacks[0], setbacks.at(-1)].map((setback) => setback?.message))].join('; then '),
+    cause: setbacks[0]?.cause ?? setbacks.at(-1)?.cause,
     retryAfterMs: Math.max(0, ...limits.map(({ retryAfterMs }) => retryAfterMs)),
     limitedHosts: isOfHosts ? limits.flatMap(({ blamed }) => blamed) : undefined,
   };
@@ -90,7 +94,7 @@ export class Issuer {
     if (wait !== undefined) {
       const expiry = current === undefined ? '' : `; the present certificate ends ${timeText(current.notAfter)}`;
       const message = `${wait.why}; next attempt at ${timeText(wait.until)}${expiry}`;
-      return { reason: 'CertificateFailed', message, nextAt: wait.until };
+      return { reason: 'CertificateFailed', message, cause: wait.cause, nextAt: wait.until };
     }
     // A failure stays the newest event while it is retried.
     if (this.#record.failure?.inputs !== this.#inputs(hosts))
@@ -133,7 +137,7 @@ export class Issuer {
     const waitMs = isRenewal || this.#record.order !== undefined ? 0 : orderShares.waitMs(this.#key);
     const { count, hours } = ordersPerNamespace;
     const why = `too many orders: one namespace may place ${count} in ${hours} hours`;
-    return waitMs > 0 ? { until: clock.now() + waitMs, why } : undefined;
+    return waitMs > 0 ? { until: clock.now() + waitMs, why, cause: 'TooManyOrders' } : undefined;
   }
 
   /** Orders the hosts, and after each failure those that are not to blame: the CA names them one check at a time. */
@@ -158,7 +162,7 @@ export class Issuer {
         const details: FailureDetails = error instanceof AcmeError ? error.details : { isOutage: true };
         const { isOutage = false, retryAfterMs = 0 } = details;
         const blamed = blamedHosts(details, ordered);
-        setbacks.push({ message: errorMessage(error), retryAfterMs, blamed });
+        setbacks.push({ message: errorMessage(error), cause: details.cause, retryAfterMs, blamed });
         const failure = { at: clock.now(), inputs, count: (before?.count ?? 0) + 1, isOutage, ...summaryOf(setbacks) };
         await this.#save({ failure, ...(!isOutage && !retryAfterMs && { order: undefined }) });
         // The CA may still fetch the challenges.

@@ -1,5 +1,6 @@
 /** The state that the next leader must know of each TLS Secret. It is kept in kube-system, where tenants cannot reset it. */
 import { unlessNotFound } from '../apimachinery/api-error.ts';
+import type { EventCause } from '../apimachinery/balsa/event-cause.ts';
 import { secrets } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { digest } from '../haproxy/encoding.ts';
@@ -22,6 +23,7 @@ export interface Failure {
   readonly inputs: string;
   readonly count: number;
   readonly message: string;
+  readonly cause?: EventCause | undefined;
   readonly isOutage: boolean;
   readonly retryAfterMs: number;
   /** The hosts that `retryAfterMs` is for. Default: any. */

@@ -53,7 +53,10 @@ async function authorize(session: AcmeSession, order: Order, publish: Publish): 
   const others = hosts.length > 1 ? ` and ${hosts.length - 1} more` : '';
   const why = describeValidation(failed[0].challenges.find(({ error }) => error)?.error);
   const ofNodes = late.length > 0 ? `; node ${late[0]} does not answer challenges` : '';
-  throw new AcmeError(`the CA cannot validate ${hosts[0]}${others}: ${why}${ofNodes}`, { hosts });
+  throw new AcmeError(`the CA cannot validate ${hosts[0]}${others}: ${why}${ofNodes}`, {
+    hosts,
+    cause: 'NotValidated',
+  });
 }
 
 /** Takes an order from any state to its end. Returns the certificate chain for `key`. */

@@ -1,4 +1,6 @@
 /** When a certificate may be ordered. */
+
+import type { EventCause } from '../apimachinery/balsa/event-cause.ts';
 import { backoffMs } from '../lib/backoff.ts';
 import type { OrderRecord } from './order-record.ts';
 import type { IssuedCertificate } from './tls-secret.ts';
@@ -14,6 +16,7 @@ const reissueBackoff = { initialMs: 12 * hourMs, maxMs: 48 * hourMs };
 const freeIssues = 3;
 
 export interface Wait {
+  readonly cause?: EventCause | undefined;
   readonly until: number;
   readonly why: string;
 }
@@ -36,7 +39,7 @@ export function waitAfterFailure({ failure }: OrderRecord, inputs: string, hosts
   const { at, count, isOutage, message, limitedHosts } = failure;
   const retryAfterMs = limitedHosts?.some((host) => hosts.includes(host)) === false ? 0 : failure.retryAfterMs;
   const pauseMs = failure.inputs === inputs ? backoffMs(count - 1, isOutage ? outageBackoff : refusalBackoff) : 0;
-  return { until: at + Math.max(pauseMs, retryAfterMs), why: message };
+  return { until: at + Math.max(pauseMs, retryAfterMs), why: message, cause: failure.cause };
 }
 
 /** Stops a loop of successful orders. `due` is the certificate that is to be renewed, if this is a renewal. */

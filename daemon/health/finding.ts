@@ -19,6 +19,8 @@ export interface Finding {
   readonly level: Level;
   /** One line. */
   readonly summary: string;
+  /** Of a wait: it does harm meanwhile, which the objects that depend on it may not show. */
+  readonly warns?: true | undefined;
 }
 
 /** How an object or an application stands as a whole. */
@@ -29,7 +31,8 @@ export interface Standing extends Pick<Finding, 'level'> {
 
 export const isFault = ({ level }: Standing): boolean => level === 'down';
 
-export const isTrouble = ({ level }: Standing): boolean => level === 'down' || level === 'will-break';
+export const isTrouble = ({ level, warns }: Pick<Finding, 'level' | 'warns'>): boolean =>
+  level === 'down' || level === 'will-break' || warns === true;
 
 /** The object works in spite of it. */
 export const isMild = ({ level }: Standing): boolean => level === 'will-break' || level === 'note';

@@ -7,12 +7,12 @@ import {
   retryAnnotation,
   serverAnnotation,
 } from '../../../daemon/apimachinery/balsa/acme.ts';
+import { hasCause } from '../../../daemon/apimachinery/balsa/event-cause.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Event, Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
 import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
-import { type Advice, adviceFor } from '../advice.ts';
 import type { Cause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { messagePatterns } from '../message-patterns.ts';
@@ -30,14 +30,15 @@ const newestEvent = (owner: KubernetesObject, name: string, facts: Facts): Event
     )
     .sort((a, b) => Number(b.metadata.resourceVersion) - Number(a.metadata.resourceVersion))[0];
 
-const orderAdvice: Advice = [
-  [messagePatterns.acme.rateLimited, "request no more certificates for these hosts until the CA's limit has passed"],
-  [messagePatterns.acme.caa, "allow the CA in the domain's CAA record"],
-  [
-    /^/,
-    'if the CA cannot validate a host, point its public DNS records at the nodes, and open port 80 to the internet; otherwise let the servers reach the CA, and check the settings acme-server and acme-email',
-  ],
-];
+function orderAdvice(event: Event): string {
+  const { message = '' } = event;
+  if (hasCause(event, 'TooManyOrders') || messagePatterns.acme.rateLimited.test(message))
+    return "request no more certificates for these hosts until the CA's limit has passed";
+  if (messagePatterns.acme.caa.test(message)) return "allow the CA in the domain's CAA record";
+  return hasCause(event, 'NotValidated')
+    ? "point the host's public DNS records at the nodes, and open port 80 to the internet"
+    : 'let the servers reach the CA, and check the settings acme-server and acme-email';
+}
 
 /** A Secret that is missing or has expired without an event: nothing works on it. */
 function unattended(
@@ -78,7 +79,7 @@ export function checkIssuance(
     CertificateFailed: {
       level: 'down',
       summary: `${subject} cannot be issued`,
-      next: `${adviceFor(orderAdvice, event.message ?? '')}; then wait, or try again now`,
+      next: `${orderAdvice(event)}; then wait, or try again now`,
       command: annotateCommand(owner, retryAnnotation, String(Math.floor(facts.now / 1000))),
     },
     CertificateRefused: {

@@ -1,3 +1,4 @@
+import { hasCause } from '../../../daemon/apimachinery/balsa/event-cause.ts';
 import { isPodActive } from '../../../daemon/apimachinery/conditions.ts';
 import type { Event, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import {
@@ -9,7 +10,6 @@ import {
 import { noProvisioner } from '../../../daemon/apimachinery/volume-match.ts';
 import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
-import { localPathProvisioner } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { type Cause, isFault, isMild } from '../explanation.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
@@ -19,14 +19,16 @@ import { checkClaimSpace } from './health-rules.ts';
 import { checkBoundVolume } from './missing-volume.ts';
 import { checkCandidates, checkUnusedVolume, freeInOtherClasses } from './volume.ts';
 
-function bindingAdvice({ reason, message = '' }: Event, name = '', provisioner = 'of its class'): string {
+function bindingAdvice(event: Event, name = '', provisioner = 'of its class'): string {
+  const { reason, message = '' } = event;
   if (reason === 'FailedBinding')
     return "name another volume; if that one's claim is deleted, remove the uid from its claimRef";
   if (reason === 'VolumeMismatch')
     return "create the claim again with the volume's size, access modes and storageClassName";
   if (provisioner === noProvisioner) return "create a PersistentVolume of the claim's class, size and access modes";
-  if (provisioner.startsWith('kubernetes.io/') || provisioner === localPathProvisioner)
-    return 'correct what the message names, or create the claim again with a storageClassName whose provisioner offers this';
+  if (hasCause(event, 'NoNodeSelected')) return 'create the class again with volumeBindingMode: WaitForFirstConsumer';
+  if (provisioner.startsWith('kubernetes.io/') || hasCause(event, 'NotOffered'))
+    return 'create the claim again with a storageClassName whose provisioner is installed and offers this';
   if (messagePatterns.accessModes.test(message))
     return 'create the claim again with ReadWriteOnce, or with a class of shared storage such as NFS';
   return `search the log of the provisioner ${provisioner} for ${name}, and check the class's parameters`;

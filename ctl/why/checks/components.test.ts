@@ -1,9 +1,11 @@
 import t from 'tap';
 import { componentsAnnotation } from '../../../daemon/apimachinery/balsa/component-report.ts';
 import { node, pod } from '../../../daemon/apimachinery/testing/objects.ts';
+import { nodeConditions } from '../../../daemon/kubelet/node/node-status.ts';
 import { HeldFacts } from '../held-facts.ts';
 import { walkFrom } from '../walk.ts';
 import { withComponents } from './components.ts';
+import { checkNode } from './node.ts';
 import { nodeDown } from './pod-node.ts';
 
 const row = (name, state = 'unhealthy') => ({ name, state, restarts: 0, message: '' });
@@ -70,4 +72,18 @@ t.test('a ready pod on a silent node', async (t) => {
     ['NodeNotReady', 'Failover'],
   );
   t.equal(nodeDown(podOn('a', running), { facts, follow }), undefined);
+});
+
+t.test('only a failing disk that pods need stands in for DiskPressure', async (t) => {
+  const idsWith = (facts: object): string[] => {
+    const failing = failingNode('a', 'True', 'disks');
+    failing.status.conditions = nodeConditions(
+      { pressures: { disk: true }, ...facts },
+      failing.status.conditions,
+      new Date(),
+    );
+    return walkFrom(failing, checkNode, new HeldFacts({ nodes: [failing] }, 0)).map(({ id }) => id);
+  };
+  t.strictSame(idsWith({}), ['NodePressure', 'ComponentFailed']);
+  t.strictSame(idsWith({ diskProblem: 'the disk hangs' }), ['ComponentFailed']);
 });

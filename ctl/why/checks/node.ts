@@ -1,8 +1,4 @@
-import {
-  componentReportOf,
-  componentsCondition,
-  failuresIn,
-} from '../../../daemon/apimachinery/balsa/component-report.ts';
+import { componentsCondition, failingDiskReason } from '../../../daemon/apimachinery/balsa/component-report.ts';
 import { findCondition, isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions.ts';
 import { labelSelectorMatcher } from '../../../daemon/apimachinery/label-selector.ts';
 import { controlPlaneLabel } from '../../../daemon/apimachinery/node-roles.ts';
@@ -93,7 +89,7 @@ const words: Readonly<Record<string, Words>> = {
 
 /** Such a disk is not short of space, and the component `disks` reports it. */
 const isFailingDisk = (type: string, node: Node): boolean =>
-  type === 'DiskPressure' && failuresIn(componentReportOf(node)).some(({ name }) => name === 'disks');
+  type === 'DiskPressure' && findCondition(node.status?.conditions, type)?.reason === failingDiskReason;
 
 const problems: Check<Node> = (node, walk) => {
   const { facts, start } = walk;

@@ -4,7 +4,7 @@ import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems } from '../../../daemon/health/rules/node-conditions.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { localVolumeOf, outlookOf } from '../../losses/lost-node.ts';
-import { asWarning, type Cause, isMild, isTrouble } from '../explanation.ts';
+import { asWarning, isMild, isTrouble } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';
 import type { Check } from '../walk.ts';
 import { followClaims } from './missing-volume.ts';
@@ -59,18 +59,13 @@ export const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
     : ofNode;
 };
 
-/** A pod whose writes are suspended may still be ready, and must not be called healthy. */
-const suspendsWrites = ({ id, level }: Cause): boolean => id === 'VolumeReplication' && level === 'waiting';
-
 /** Warns of faults in a running pod's claims, node, ConfigMaps and Secrets. */
 export const atRisk: Check<Pod> = (pod, walk) => {
   const { facts, follow } = walk;
   if (!facts.thorough) return undefined;
   const node = troubledNodes(facts).get(pod.spec.nodeName);
   return [
-    ...followClaims(pod, walk, ['Bound', 'Pending', 'Lost']).filter(
-      (cause) => isTrouble(cause) || suspendsWrites(cause),
-    ),
+    ...followClaims(pod, walk, ['Bound', 'Pending', 'Lost']).filter(isTrouble),
     ...(node
       ? follow(node).filter(
           (cause) => isTrouble(cause) && ['NodeNotReady', 'NodePressure', 'NodeProblem'].includes(cause.id),

@@ -55,3 +55,6 @@ export function componentReportOf(node: Node): ComponentReport | undefined {
   if (ready === undefined || ready.status === 'Unknown' || condition === undefined) return undefined;
   return lastComponentReportOf(node);
 }
+
+/** The reason of the condition DiskPressure while a disk that pods need fails. The node is then not short of space. */
+export const failingDiskReason = 'KubeletHasFailingDisk';

@@ -129,7 +129,7 @@ export function diagnosisMessage(diagnosis: Parts): string {
 export const partsCondition = (diagnoses: readonly Parts[]): PodCondition => ({
   type: partsType,
   status: 'True',
-  message: JSON.stringify(diagnoses.map(boundedParts)),
+  message: JSON.stringify(diagnoses.slice(0, maxDiagnoses).map(boundedParts)),
 });
 
 /** Returns the parts that make up a condition's message. A kubelet that writes no parts also leaves outdated ones in place. */

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { isApiError } from '../../apimachinery/api-error.ts';
+import { causeDetails } from '../../apimachinery/balsa/event-cause.ts';
 import type { Node, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
@@ -102,12 +103,26 @@ async function provisionLocalPath(
 ): Promise<void> {
   if (context.settings.withoutLocalPath) {
     const message = 'the local-path provisioner is turned off by --disable; use another StorageClass';
-    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+    return context.event(
+      persistentvolumeclaims,
+      claim,
+      'Warning',
+      'ProvisioningFailed',
+      message,
+      causeDetails('NotOffered'),
+    );
   }
   const unsupported = unsupportedByLocalPath(claim);
   if (unsupported !== undefined) {
     const message = `${localPathProvisioner} does not support ${unsupported}: it makes directories that are empty, clones of a claim, or from a backup. Use the class of a CSI driver`;
-    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+    return context.event(
+      persistentvolumeclaims,
+      claim,
+      'Warning',
+      'ProvisioningFailed',
+      message,
+      causeDetails('NotOffered'),
+    );
   }
   const type = volumeTypeOf(claim, storageClass);
   if (type === undefined) {
@@ -148,9 +163,15 @@ async function provisionLocalPath(
   const parent = volumesDirectoryIn(chosen.directory) ?? root ?? context.settings.localPathDirectory;
   const volume = localPathVolume(claim, storageClass, parent, type);
   if (volume === undefined) {
-    const message =
-      'configuration error, no node was specified: the class needs volumeBindingMode: WaitForFirstConsumer';
-    context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+    const message = 'configuration error, no node was specified: the class must wait for the first consumer';
+    context.event(
+      persistentvolumeclaims,
+      claim,
+      'Warning',
+      'ProvisioningFailed',
+      message,
+      causeDetails('NoNodeSelected'),
+    );
     return;
   }
   if (node !== undefined && classEnforcesSize(storageClass)) {

@@ -23,11 +23,6 @@ export interface NodeParts {
   readonly port: number;
 }
 
-const withDiskProblem = (facts: NodeFacts, disk: string | undefined): NodeFacts =>
-  disk === undefined
-    ? facts
-    : { ...facts, pressures: { ...facts.pressures, disk: true }, pressureCauses: { ...facts.pressureCauses, disk } };
-
 /** The Node object and its Lease; rows further down start them. */
 export function createNodeParts(
   needs: KubeletNeeds<'runtime' | 'pods' | 'server'>,
@@ -110,7 +105,7 @@ export function createNodeParts(
     podRanges: context.podRanges,
     duplicates: options.offline === undefined ? duplicates : undefined,
     onNew: () => storage.renew(),
-    facts: async () => withDiskProblem(await readFacts(), options.diskProblem?.()),
+    facts: async () => ({ ...(await readFacts()), diskProblem: options.diskProblem?.() }),
   });
   const lease = new NodeLease(
     client,

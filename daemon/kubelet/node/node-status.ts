@@ -1,4 +1,9 @@
-import { type ComponentReport, componentsCondition, failuresIn } from '../../apimachinery/balsa/component-report.ts';
+import {
+  type ComponentReport,
+  componentsCondition,
+  failingDiskReason,
+  failuresIn,
+} from '../../apimachinery/balsa/component-report.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import { formatTime } from '../../apimachinery/time.ts';
@@ -34,6 +39,8 @@ export interface NodeFacts {
   readonly features: Pick<NodeStatus, 'runtimeHandlers' | 'features'>;
   readonly pressures: Pressures;
   readonly pressureCauses?: PressureCauses;
+  /** Names a failing disk that pods need. */
+  readonly diskProblem?: string | undefined;
   /** Volumes that must not be detached from the node now. */
   readonly volumesInUse: readonly string[];
   readonly components?: ComponentReport | undefined;
@@ -78,7 +85,12 @@ function degradation(report: ComponentReport): ConditionText {
     : { status: 'True', reason: 'ComponentFails', message: failures.join('; ').slice(0, maxMessageLength) };
 }
 
-function findings({ pressures, pressureCauses: causes, components, problem }: NodeFacts): [string, ConditionText][] {
+function findings(facts: NodeFacts): [string, ConditionText][] {
+  const { pressures, pressureCauses: causes, diskProblem, components, problem } = facts;
+  const disk =
+    diskProblem === undefined
+      ? pressure('DiskPressure', pressures.disk, causes?.disk)
+      : { ...pressure('DiskPressure', true, diskProblem), reason: failingDiskReason };
   const ready: ConditionText =
     problem === undefined
       ? { status: 'True', reason: 'KubeletReady', message: 'kubelet is posting ready status' }
@@ -87,7 +99,7 @@ function findings({ pressures, pressureCauses: causes, components, problem }: No
   return [
     ...ofComponents,
     ['MemoryPressure', pressure('MemoryPressure', pressures.memory, causes?.memory)],
-    ['DiskPressure', pressure('DiskPressure', pressures.disk, causes?.disk)],
+    ['DiskPressure', disk],
     ['PIDPressure', pressure('PIDPressure', pressures.pid, causes?.pid)],
     ['Ready', ready],
   ];
