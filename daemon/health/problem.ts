@@ -80,8 +80,6 @@ export const isName = (text: string): boolean => /^[a-z0-9][a-z0-9.-]{0,252}$/.t
 export const oneWord = (text: string | undefined): string | undefined =>
   /^[A-Za-z][A-Za-z0-9]{0,62}$/.exec(text ?? '')?.[0];
 
-export const timeOf = (time: string | null | undefined): number => Date.parse(time ?? '') || 0;
-
 export const commandText = (words: readonly string[]): string => words.map(shellWord).join(' ');
 
 export const nextText = ({ advice, command }: NextStep): string =>

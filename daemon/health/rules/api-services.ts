@@ -1,9 +1,10 @@
 // An aggregated API that does not answer fails its clients, and no namespace can be deleted meanwhile.
 import { findCondition } from '../../apimachinery/conditions.ts';
+import { timeOf } from '../../apimachinery/time.ts';
 import type { APIService } from '../../apimachinery/types/apiregistration-v1.ts';
 import { apiservices } from '../../apimachinery/types/resources.ts';
 import { own } from '../../lib/own-keys.ts';
-import { askWhy, subjectText, timeOf } from '../problem.ts';
+import { askWhy, subjectText } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
 
 /** The time of Kubernetes' alert KubeAggregatedAPIDown. It covers an installation, a rollout and a reboot. */

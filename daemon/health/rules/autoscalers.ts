@@ -1,7 +1,9 @@
 // An autoscaler that cannot measure or scale its target leaves it at its size when the load comes.
+
+import { timeOf } from '../../apimachinery/time.ts';
 import type { HorizontalPodAutoscaler } from '../../apimachinery/types/autoscaling-v2.ts';
 import { horizontalpodautoscalers } from '../../apimachinery/types/resources.ts';
-import { askWhy, subjectText, timeOf } from '../problem.ts';
+import { askWhy, subjectText } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
 
 /** New pods, and those of a node that has rebooted, have no metrics at first. */

@@ -1,9 +1,10 @@
 // With `concurrencyPolicy: Forbid`, one run that hangs stops a CronJob for good, and nothing fails.
 import { parseSchedule } from '../../apimachinery/cron/parse-schedule.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
+import { timeOf } from '../../apimachinery/time.ts';
 import type { CronJob, Job } from '../../apimachinery/types/batch-v1.ts';
 import { cronjobs, jobs } from '../../apimachinery/types/resources.ts';
-import { askWhy, subjectText, timeOf } from '../problem.ts';
+import { askWhy, subjectText } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
 import { createdAt } from './pod-trouble.ts';
 import { failureOf, isComplete } from './workloads.ts';

@@ -1,6 +1,7 @@
 // An application whose pods are evicted again and again is down, also between two evictions.
+
+import { timeOf } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { timeOf } from '../problem.ts';
 
 const loopMs = 600_000;
 

@@ -3,11 +3,12 @@ import type { Node as NodeReply } from '../../../proto/generated/balsa/control/v
 import { componentsCondition, failuresIn } from '../../apimachinery/balsa/component-report.ts';
 import { brokenPathsCondition } from '../../apimachinery/balsa/pod-network.ts';
 import { findCondition } from '../../apimachinery/conditions.ts';
+import { timeOf } from '../../apimachinery/time.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { inTurns } from '../../lib/in-turns.ts';
 import { isOnlyDaemonSilent, isSilent, reportsShutdown } from '../../node-loss/rules/node-loss.ts';
-import { askWhy, lostNodeKind, oneWord, type Problem, runStatus, subjectText, timeOf } from '../problem.ts';
+import { askWhy, lostNodeKind, oneWord, type Problem, runStatus, subjectText } from '../problem.ts';
 import type { ObjectRule, ServerFacts, ServerRule } from '../rule.ts';
 import { isOwnCondition } from './node-conditions.ts';
 import { isSilentOrNotReady } from './pod-trouble.ts';

@@ -2,9 +2,9 @@
 import { diagnosisOf, stableMs, startedAfterMs } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { timeOf } from '../../apimachinery/time.ts';
 import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Level } from '../finding.ts';
-import { timeOf } from '../problem.ts';
 
 /** How long a pod may take to start, beyond what its probes allow, or to stop, beyond its grace period. */
 export const podGraceMs = 30_000;

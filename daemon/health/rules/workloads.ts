@@ -10,9 +10,10 @@ import {
 } from '../../apimachinery/conditions.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
+import { timeOf } from '../../apimachinery/time.ts';
 import type { Node, Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import * as resources from '../../apimachinery/types/resources.ts';
-import { askWhy, isName, oneWord, type Problem, type Subject, subjectText, timeOf } from '../problem.ts';
+import { askWhy, isName, oneWord, type Problem, type Subject, subjectText } from '../problem.ts';
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
 import { keepsBeingEvicted } from './evictions.ts';
 import { isOutage, levelOf } from './outage.ts';
