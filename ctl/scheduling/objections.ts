@@ -8,7 +8,7 @@ import type { NodeSelectorTerm } from '../../daemon/apimachinery/types/core-v1.t
 import { own } from '../../daemon/lib/own-keys.ts';
 import { isSilent } from '../../daemon/node-loss/rules/node-loss.ts';
 import type { NodeInfo } from '../../daemon/scheduler/node-info.ts';
-import type { Cycle } from '../../daemon/scheduler/plugin.ts';
+import type { Cycle, Rejection, RejectionKind } from '../../daemon/scheduler/plugin.ts';
 import type { AffinityTerm, Resources } from '../../daemon/scheduler/pod-info.ts';
 import { lacksFirmRoom, NewLocalVolumes } from '../../daemon/scheduler/volumes/local-path-free-space.ts';
 import { disksOf } from '../../daemon/volumes/directories/rules/free-space.ts';
@@ -139,21 +139,29 @@ const stateTaint = /^node\.kubernetes\.io\/(not-ready|unreachable|out-of-service
 
 type Wording = (cycle: Cycle, node: NodeInfo, reason: string) => Objection | Objection[];
 
-/** Puts the scheduler's reason for a refusal into words and figures. The scheduler alone decides who is refused. */
+const lacksCopy = (text: string): Objection => ({
+  text,
+  next: 'give two nodes what a copy needs, and the pod starts by itself; check each host',
+  command: 'balsactl doctor',
+});
+
+const ownWordings: Readonly<Record<RejectionKind, Wording>> = {
+  HoldsNoCopy: (_, { node }, reason) => lacksCopy((node && whyNodeHoldsNoCopy(node)) || reason),
+  NoSecondCopy: (_cycle, _node, reason) => lacksCopy(reason),
+  Switching: (_cycle, _node, text) => ({ text, next: 'wait a few seconds', command: 'balsactl volume list' }),
+  FailingDisk: (_, { node }) =>
+    ((node && disksOf(node)) ?? [])
+      .filter(({ fault }) => fault !== undefined)
+      .map(({ directories, fault }) => ({
+        text: `the disk of ${some(directories)} ${fault}`,
+        next: 'repair that disk, or free space on it',
+      })),
+  NoFirmRoom: volumeSpaceShortage,
+  Measuring: (_cycle, _node, text) => ({ text, next: 'wait a few seconds: the StorageClass is new' }),
+};
+
+/** By the reasons that Kubernetes defines. */
 const wordings: readonly (readonly [RegExp, Wording])[] = [
-  [
-    // This row comes first, because its reason can quote any text of a node.
-    /replicated volume/,
-    (_, { node }, reason) => ({
-      text: (reason.startsWith('node(s) ') && node && whyNodeHoldsNoCopy(node)) || reason.replace(/^node\(s\) /, ''),
-      next: 'give two nodes what a copy needs, and the pod starts by itself; check each host',
-      command: 'balsactl doctor',
-    }),
-  ],
-  [
-    /is being switched/,
-    (_cycle, _node, text) => ({ text, next: 'wait a few seconds', command: 'balsactl volume list' }),
-  ],
   [/were unschedulable/, () => ({ text: 'cordoned', next: 'uncordon a node', isCordon: true })],
   [
     /untolerated taint/,
@@ -215,25 +223,6 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
     }),
   ],
   [
-    /failing disk/,
-    (_, { node }) =>
-      ((node && disksOf(node)) ?? [])
-        .filter(({ fault }) => fault !== undefined)
-        .map(({ directories, fault }) => ({
-          text: `the disk of ${some(directories)} ${fault}`,
-          next: 'repair that disk, or free space on it',
-        })),
-  ],
-  [/free storage for a volume of enforced size/, volumeSpaceShortage],
-  [
-    /cannot enforce the size/,
-    () => ({ text: 'its release cannot enforce the size of a volume', next: 'upgrade the node' }),
-  ],
-  [
-    /measure their free storage/,
-    (_cycle, _node, text) => ({ text, next: 'wait a few seconds: the StorageClass is new' }),
-  ],
-  [
     /topology spread/,
     ({ pod: { pod } }, node) => {
       const hard = (pod.spec.topologySpreadConstraints ?? []).filter(
@@ -272,8 +261,12 @@ const wordings: readonly (readonly [RegExp, Wording])[] = [
   ],
 ];
 
-export const objectionsFor: Wording = (cycle, node, reason) =>
-  wordings.find(([pattern]) => pattern.test(reason))![1](cycle, node, reason);
+/** Puts the scheduler's rejection into words and figures. The scheduler alone decides who is refused. */
+export const objectionsFor = (cycle: Cycle, node: NodeInfo, { kind, reasons }: Rejection): Objection[] =>
+  reasons.flatMap((reason) => {
+    const wording = kind ? ownWordings[kind] : wordings.find(([pattern]) => pattern.test(reason))![1];
+    return wording(cycle, node, reason);
+  });
 
 const maxRefusalLines = 10;
 

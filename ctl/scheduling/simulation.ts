@@ -95,8 +95,8 @@ function refusalsIn(cycle: Cycle): Refusal[] {
     .map((node) => ({
       node: node.name,
       objections: filters
-        .flatMap((filter) => (isRejection(filter) ? filter : filter.filter(node))?.reasons ?? [])
-        .flatMap((reason) => objectionsFor(cycle, node, reason)),
+        .flatMap((filter) => (isRejection(filter) ? filter : filter.filter(node)) ?? [])
+        .flatMap((rejection) => objectionsFor(cycle, node, rejection)),
     }));
 }
 

@@ -48,7 +48,11 @@ export interface Write {
 export interface Remedy {
   readonly line: string;
   readonly writes: readonly Write[];
-  /** The server has accepted its dry run. Only then is it shown. */
+  /** The object whose spec it changes, if that is its purpose. */
+  readonly target?: KubernetesObject | undefined;
+  /** It leaves the correction to the user. */
+  readonly opensEditor?: true | undefined;
+  /** The server has accepted its dry run, or it has no write to try. Only then is it shown. */
   readonly isTried?: true;
 }
 
@@ -59,7 +63,7 @@ export interface Cause extends Finding {
   readonly isExplained?: true;
   /** On a warning: the summary of the fault that it would become. */
   readonly foretells?: string;
-  /** The object whose absence is the cause. */
+  /** The object whose absence is the cause. No spec names a RoleBinding, so `name` is then that of the account to bind. */
   readonly missing?: Pick<ObjectName, 'kind' | 'name'> | undefined;
   /** The log line that explains a symptom, and the symptom alone, for when another finding explains that line better. */
   readonly fromLog?: { readonly line: string; readonly unexplained: Cause };
@@ -69,7 +73,7 @@ export interface Cause extends Finding {
   readonly evidence?: readonly string[];
   /** The next step, in words. */
   readonly next?: string;
-  /** A shell command for that step. A plain text only reads, or opens an editor. */
+  /** A shell command for that step. A plain text only reads. */
   readonly command?: string | Remedy;
 }
 

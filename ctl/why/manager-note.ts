@@ -2,6 +2,7 @@ import { releaseNameAnnotation } from '../../daemon/apimachinery/balsa/helm-char
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { gitOpsWarning } from '../objects/gitops.ts';
 import type { Cause } from './explanation.ts';
+import { targetOf } from './remedies.ts';
 
 function managerNote(object: KubernetesObject): string | undefined {
   const release = object.metadata?.annotations?.[releaseNameAnnotation];
@@ -12,9 +13,7 @@ function managerNote(object: KubernetesObject): string | undefined {
 /** The next Helm upgrade or GitOps sync would take back a correction that is made only to the object. */
 export function withManagerNote<T extends Cause>(finding: T, object: KubernetesObject): T {
   const note = managerNote(object);
-  const line = typeof finding.command === 'object' ? finding.command.line : (finding.command ?? '');
-  const changesObject =
-    /^(balsactl (edit|scale|rollout undo)|kubectl patch) /.test(line) && line.includes(`/${object.metadata?.name} `);
+  const changesObject = targetOf(finding)?.metadata?.name === object.metadata?.name;
   if (note === undefined || !changesObject || finding.evidence?.includes(note)) return finding;
 
   return { ...finding, evidence: [...(finding.evidence ?? []), note] };

@@ -1,7 +1,9 @@
 import t from 'tap';
 import { nameOf } from './explanation.ts';
 import { withOneWriter } from './one-writer.ts';
+import { patchCommand } from './remedies.ts';
 import { thoroughFacts } from './testing/thorough-facts.ts';
+import { editCommand } from './words.ts';
 
 const object = (kind: string, name: string, rest: object, owner?: string) => {
   const ownerReferences = owner && [{ kind: owner, name: 'db', uid: owner, controller: true }];
@@ -30,13 +32,13 @@ function stepFor(step: object, { accessMode = 'ReadWriteOnce', readOnly = false,
 }
 
 t.test('no command scales a Deployment up while a pod writes to its claim', async (t) => {
-  const command = 'balsactl scale deployment/db --replicas 1 -n shop';
+  const command = patchCommand(object('Deployment', 'db', {}), { spec: { replicas: 1 } });
   t.equal(stepFor({ command }, { replicas: 0 }).command, undefined);
   for (const fields of [{ phase: 'Succeeded' }, { readOnly: true }, { accessMode: 'ReadWriteMany' }])
-    t.equal(stepFor({ command }, { replicas: 0, ...fields }).command, command, JSON.stringify(fields));
+    t.equal(stepFor({ command }, { replicas: 0, ...fields }).command, command.line, JSON.stringify(fields));
 });
 
 t.test('a command that starts a rollout stays as it is', async (t) => {
-  const command = 'balsactl edit deployment/db -n shop';
-  t.match(stepFor({ command }), { command, next: 'correct it' });
+  const command = editCommand(object('Deployment', 'db', {}));
+  t.match(stepFor({ command }), { command: command.line, next: 'correct it' });
 });

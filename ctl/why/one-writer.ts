@@ -5,11 +5,10 @@ import type { Pod, PodSpec } from '../../daemon/apimachinery/types/core-v1.ts';
 import { deployments, persistentvolumeclaims, pods } from '../../daemon/apimachinery/types/resources.ts';
 import type { TracedCause } from './explanation.ts';
 import type { Facts } from './facts.ts';
+import { targetOf } from './remedies.ts';
 import { shortName } from './words.ts';
 
 const quiet = true;
-const changeOfDeployment =
-  /^(?:kubectl|balsactl) (?:patch|edit|scale|undo|rollout resume) deployment\/([\w.-]+) (?:.* )?-n ([\w-]+)$/;
 
 interface Writer {
   readonly pod: Pod;
@@ -37,9 +36,8 @@ function writersOf({ metadata: { namespace }, spec }: Deployment, facts: Facts):
 }
 
 export function withOneWriter(cause: TracedCause, facts: Facts): TracedCause {
-  const { command = '' } = cause;
-  const [, name, namespace] = changeOfDeployment.exec(typeof command === 'string' ? command : command.line) ?? [];
-  const deployment = name && facts.get(deployments, namespace, name, { quiet });
+  const { kind, metadata: { namespace, name = '' } = {} } = targetOf(cause) ?? {};
+  const deployment = kind === 'Deployment' && facts.get(deployments, namespace, name, { quiet });
   const [writer] = deployment && deployment.spec.replicas === 0 ? writersOf(deployment, facts) : [];
   if (writer === undefined) return cause;
 

@@ -1,13 +1,14 @@
 /** Commands that change something. Each carries its writes, so that the server can try them before the command is offered. */
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { shellWord } from '../../daemon/lib/shell-quote.ts';
-import type { Remedy, Write } from './explanation.ts';
+import type { Remedy, Step } from './explanation.ts';
 import { commandFor, shortName } from './words.ts';
 
 /** A command of its own words, such as `balsactl scale`, that has the effect of a merge patch or, as a list, a JSON patch. */
 export const commandLikePatch = (object: KubernetesObject, line: string, patch: object): Remedy => ({
   line,
   writes: [{ verb: Array.isArray(patch) ? 'json' : 'merge', object, body: patch }],
+  target: object,
 });
 
 export function patchCommand(object: KubernetesObject, patch: object): Remedy {
@@ -19,12 +20,13 @@ export function patchCommand(object: KubernetesObject, patch: object): Remedy {
 export const strategicPatchCommand = (object: KubernetesObject, patch: object): Remedy => ({
   line: commandFor(object, 'kubectl patch', shortName(object), '-p', JSON.stringify(patch)),
   writes: [{ verb: 'strategic', object, body: patch }],
+  target: object,
 });
 
-export const annotateCommand = (object: KubernetesObject, key: string, value: string): Remedy =>
-  commandLikePatch(object, commandFor(object, 'kubectl annotate --overwrite', shortName(object), `${key}=${value}`), {
-    metadata: { annotations: { [key]: value } },
-  });
+export const annotateCommand = (object: KubernetesObject, key: string, value: string): Remedy => ({
+  line: commandFor(object, 'kubectl annotate --overwrite', shortName(object), `${key}=${value}`),
+  writes: [{ verb: 'merge', object, body: { metadata: { annotations: { [key]: value } } } }],
+});
 
 export const uncordonCommand = (name: string): Remedy =>
   commandLikePatch(
@@ -54,8 +56,12 @@ export const deleteCommand = (object: KubernetesObject): Remedy => ({
   writes: [{ verb: 'delete', object }],
 });
 
-/** One command after the other. A plain text, such as that of an editor, has no write that could be tried. */
-export const inTurn = (...steps: readonly (Remedy | string)[]): Remedy => ({
-  line: steps.map((step) => (typeof step === 'string' ? step : step.line)).join(' && '),
-  writes: steps.flatMap((step): readonly Write[] => (typeof step === 'string' ? [] : step.writes)),
+export const inTurn = (first: Remedy, second: Remedy): Remedy => ({
+  line: `${first.line} && ${second.line}`,
+  writes: [...first.writes, ...second.writes],
+  target: first.target,
+  opensEditor: first.opensEditor,
 });
+
+export const targetOf = ({ command }: Step): KubernetesObject | undefined =>
+  typeof command === 'object' ? command.target : undefined;

@@ -2,6 +2,7 @@ import { humanDuration } from '../../daemon/apimachinery/duration.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { shellWord } from '../../daemon/lib/shell-quote.ts';
 import { typedName } from '../objects/objects.ts';
+import type { Remedy } from './explanation.ts';
 import type { Facts } from './facts.ts';
 
 export { count, some } from '../output/words.ts';
@@ -38,4 +39,10 @@ export function commandFor(object: KubernetesObject, ...[start, ...words]: reado
   return [start, ...all.map((word) => shellWord(word ?? ''))].join(' ');
 }
 
-export const editCommand = (object: KubernetesObject): string => commandFor(object, 'balsactl edit', shortName(object));
+export const editCommand = (target: KubernetesObject): Remedy => ({
+  line: commandFor(target, 'balsactl edit', shortName(target)),
+  writes: [],
+  target,
+  opensEditor: true,
+  isTried: true,
+});

@@ -30,6 +30,7 @@ import { isSilent } from '../node-loss/rules/node-loss.ts';
 import { failingChecks } from '../rpc/readiness.ts';
 import type { RestCaller } from '../rpc/rest-caller.ts';
 import { readDiskFailureNote } from '../store/disk-failure-note.ts';
+import type { StoreFault } from '../store/store.ts';
 import { type Judgement, judgeObjects, type ListSource } from './judge.ts';
 import { podsByNode } from './pods-by-node.ts';
 import type { Problem } from './problem.ts';
@@ -123,7 +124,8 @@ async function storeStatus(running: ClusterStore): Promise<Pick<StatusResponse, 
   const answer = await within(2000, read, { ref: false }).catch((error: unknown) => error as Error);
   if (answer === undefined || answer instanceof Error) {
     const errors = [answer?.message ?? 'the store does not answer'];
-    return { store: StoreStatus.create({ errors, isExternal: isExternal(running) }), members: [] };
+    const faults: StoreFault[] = ['NoAnswer'];
+    return { store: StoreStatus.create({ errors, faults, isExternal: isExternal(running) }), members: [] };
   }
   const [status, members] = answer;
   return {
@@ -137,6 +139,7 @@ async function storeStatus(running: ClusterStore): Promise<Pick<StatusResponse, 
       diskSize: BigInt(status.dbSize),
       diskSizeInUse: BigInt(status.dbSizeInUse),
       errors: [...status.errors],
+      faults: isExternal(running) ? [] : (running.faults?.() ?? []),
       isExternal: isExternal(running),
     },
     members: members.map((member) => ({

@@ -12,10 +12,14 @@ export interface Rejection {
   readonly reasons: readonly string[];
   /** No pod that leaves the node could change it: preempting would be in vain. */
   readonly unresolvable: boolean;
+  /** Set for the reasons that Kubernetes does not have, if `balsactl` has more to say about them. */
+  readonly kind?: RejectionKind | undefined;
 }
 
-export function rejection(reason: string, unresolvable = false): Rejection {
-  return { reasons: [reason], unresolvable };
+export type RejectionKind = 'HoldsNoCopy' | 'NoSecondCopy' | 'Switching' | 'FailingDisk' | 'NoFirmRoom' | 'Measuring';
+
+export function rejection(reason: string, unresolvable = false, kind?: RejectionKind): Rejection {
+  return { reasons: [reason], unresolvable, ...(kind && { kind }) };
 }
 
 /** The TypeScript plugins' verdicts on a pod, by the name of the node: why it may not go there, or their weighted score. */

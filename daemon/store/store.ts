@@ -151,6 +151,9 @@ export interface Member {
   readonly isLearner: boolean;
 }
 
+/** What a server can find wrong with its store, besides etcd's alarms. */
+export type StoreFault = 'DiskFull' | 'NoLeader' | 'ReadsStalled' | 'NoAnswer';
+
 export interface StoreStatus {
   readonly version: string;
   readonly clusterId: bigint;

@@ -9,7 +9,7 @@ import {
   services,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { type CauseId, keyOfName, nameOf, type TracedCause } from '../explanation.ts';
-import { blame, coincidences, type Evidence } from './blame.ts';
+import { blame, coincidences, type Evidence, names } from './blame.ts';
 import { type Change, nameAt, type Timeline } from './recorded-changes.ts';
 import { failingSince, suspectsFor } from './suspects.ts';
 
@@ -123,4 +123,11 @@ t.test("a custom resource's status may have any shape", async (t) => {
     const widget = { kind: 'Widget', status: { conditions, containerStatuses: 1 } };
     t.equal(failingSince(widget, { changes: [], states }, 0), Infinity);
   }
+});
+
+t.test('a deletion is named by the object that a cause misses, and not by its words', async (t) => {
+  const deletion = changeOf(services, 'db', 19.5);
+  t.ok(names({ summary: '', missing: { kind: 'Service', name: 'db' } }, deletion));
+  t.ok(names({ summary: '', missing: { kind: 'RoleBinding', name: 'web' } }, revoked(19.5, {})));
+  t.notOk(names({ summary: 'Service db has no port 80' }, deletion));
 });

@@ -66,6 +66,7 @@ function marksOf(change: Change, field: FieldChange): string[] {
   return [...names, ...differing.filter((word) => !isWhole || /[^a-z]/.test(word))];
 }
 
+/** Searches a cause for the user's own names and values. */
 export function isNamedBy({ summary, evidence }: TracedCause, change: Change, field: FieldChange): boolean {
   const text = [summary, ...evidence].join('\n');
   return marksOf(change, field).some((mark) => quotes(text, mark));
@@ -74,8 +75,8 @@ export function isNamedBy({ summary, evidence }: TracedCause, change: Change, fi
 export function names(cause: TracedCause, change: Change): boolean {
   const { type, fields, place } = change;
   if (type !== 'Deleted') return fields.some((field) => isNamedBy(cause, change, field));
-  const hasKind = cause.summary.toLowerCase().includes(place.resource.kind.toLowerCase());
-  return hasKind && [place.name, ...accountsBoundBy(change)].some((name) => quotes(cause.summary, name));
+  const { missing } = cause;
+  return missing?.kind === place.resource.kind && [place.name, ...accountsBoundBy(change)].includes(missing.name);
 }
 
 /** A new object of these kinds can break a workload that already runs. */

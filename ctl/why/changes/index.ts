@@ -104,7 +104,7 @@ async function withBlame(
   inquiry: Inquiry,
 ): Promise<TracedCause> {
   const [change] = changes as [Change];
-  const hasRemedy = typeof cause.command === 'object' && !cause.command.line.startsWith('balsactl edit');
+  const hasRemedy = typeof cause.command === 'object' && !cause.command.opensEditor;
   const isClear = { proven: true, named: !hasRemedy, since: !hasRemedy && isSymptom(cause), time: false }[link];
   const isOneReading = isClear && changes.length === 1 && change.type !== 'Created';
   const later = timelines

@@ -5,7 +5,7 @@ import type { ControlClient } from '../../client/services.ts';
 import { typedName } from '../../objects/objects.ts';
 import { planUndo, undoApi } from '../../undo/index.ts';
 import { refusalText } from '../dry-run.ts';
-import type { Step, TracedCause } from '../explanation.ts';
+import type { Remedy, Step, TracedCause } from '../explanation.ts';
 import { count } from '../words.ts';
 import type { Change } from './recorded-changes.ts';
 import { objectOf, undoLine } from './wording.ts';
@@ -58,7 +58,13 @@ export async function undoStep(
   } catch (error) {
     return refusalText(error);
   }
+  const command = (...flags: string[]): Remedy => ({
+    line: undoLine(change, ...flags),
+    writes: [],
+    target: objectOf(change),
+    isTried: true,
+  });
   if (concernsData(cause, change, later))
-    return { next: 'preview the undo, because it may affect stored data', command: undoLine(change, '--dry-run') };
-  return { next: advice(change, later), command: { line: undoLine(change), writes: [], isTried: true } };
+    return { next: 'preview the undo, because it may affect stored data', command: command('--dry-run') };
+  return { next: advice(change, later), command: command() };
 }

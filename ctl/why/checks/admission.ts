@@ -21,7 +21,7 @@ import { messagePatterns } from '../message-patterns.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { createCommand } from '../remedies.ts';
 import { type Found, findingsOf, type Walk } from '../walk.ts';
-import { commandFor, shortName, some } from '../words.ts';
+import { commandFor, editCommand, shortName, some } from '../words.ts';
 import { changeTemplate } from './pod-owner.ts';
 
 interface Refused {
@@ -118,7 +118,7 @@ const refusals: readonly (readonly [RegExp, (refused: Refused) => Found])[] = [
         summary: `ResourceQuota ${name} does not allow another pod`,
         evidence: [figures],
         next: 'ask for less, stop other pods, or raise the quota',
-        command: commandFor(owner, 'balsactl edit', `resourcequota/${name}`),
+        command: editCommand({ kind: 'ResourceQuota', metadata: { namespace: owner.metadata?.namespace, name } }),
       }),
   ],
   [

@@ -52,6 +52,7 @@ export const checkAutoscaler: Check<HorizontalPodAutoscaler> = (scaler, { facts,
   return {
     id: 'Autoscaler',
     level: 'down',
+    missing: { kind: resource.kind, name },
     summary: `its target ${kind} ${name} does not exist${didYouMean(name, names)}`,
     evidence: [`the namespace has: ${some(names, 8) || 'none'}`],
     next: `create that ${kind}, or correct spec.scaleTargetRef.name`,

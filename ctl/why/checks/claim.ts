@@ -41,6 +41,7 @@ const lost: Check<Claim> = (claim) =>
     ? {
         id: 'ClaimLost',
         level: 'down',
+        missing: { kind: 'PersistentVolume', name: claim.spec.volumeName ?? '' },
         summary: `its PersistentVolume ${claim.spec.volumeName} is gone, or belongs to another claim`,
         next: 'create that PersistentVolume again, for the same storage',
       }
@@ -51,6 +52,7 @@ const missingVolume: Check<Claim> = ({ spec: { volumeName } }, { facts }) =>
     ? {
         id: 'ClaimUnbound',
         level: 'down',
+        missing: { kind: 'PersistentVolume', name: volumeName },
         summary: `PersistentVolume ${volumeName} does not exist${didYouMean(volumeName, namesOf(facts, persistentvolumes))}`,
         next: 'create that volume, or create the claim again without volumeName',
       }

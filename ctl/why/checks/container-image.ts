@@ -10,12 +10,10 @@ import { diagnosisText, remedyStep, unexplained } from './diagnosis.ts';
 import { withRegistryService } from './node-clients.ts';
 import { changeTemplate } from './pod-owner.ts';
 
-const strayPullSecrets = ({ metadata, spec }: Pod, facts: Facts): string[] =>
-  (spec.imagePullSecrets ?? []).flatMap(({ name = '' }) =>
-    facts.get(resources.secrets, metadata.namespace, name, { quiet: true }) === null
-      ? inOtherNamespaces(facts, resources.secrets, name)
-      : [],
-  );
+const absentPullSecrets = ({ metadata, spec }: Pod, facts: Facts): string[] =>
+  (spec.imagePullSecrets ?? [])
+    .map(({ name = '' }) => name)
+    .filter((name) => facts.get(resources.secrets, metadata.namespace, name, { quiet: true }) === null);
 
 export const imagePull: Check<Subject> = (subject, walk) => {
   const { pod, spec, status, title } = subject;
@@ -25,14 +23,18 @@ export const imagePull: Check<Subject> = (subject, walk) => {
   const said = told ? message : (eventOf(subject, walk, 'Failed', messagePatterns.pull.event)?.message ?? message);
   const error = said.replace(messagePatterns.pull.beforeError, '');
   const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
-  const evidence = [error, secrets?.message ?? '', ...strayPullSecrets(pod, walk.facts)];
+  const absent = absentPullSecrets(pod, walk.facts);
+  const strays = absent.flatMap((name) => inOtherNamespaces(walk.facts, resources.secrets, name));
+  const evidence = [error, secrets?.message ?? '', ...strays];
   const found = { id: 'ImagePull', level: 'down', evidence } as const;
   const diagnosis = diagnosisOf(pod, 'StartFailed', spec.name);
   const summary = `${title} cannot get its image ${spec.image}`;
   const next = `${unexplained}: name an image that it can pull, or load it with balsactl image import`;
   if (diagnosis === undefined) return { ...found, summary, ...changeTemplate(pod, walk, next) };
   const detail = diagnosis.field === 'image' ? `: ${diagnosis.finding}` : ` ${diagnosisText(diagnosis, pod, spec)}`;
-  const pull = { ...found, summary: summary + detail, ...remedyStep(diagnosis, pod, walk) };
+  const missing =
+    absent[0] && diagnosis.field.includes('imagePullSecrets') ? { kind: 'Secret', name: absent[0] } : undefined;
+  const pull = { ...found, missing, summary: summary + detail, ...remedyStep(diagnosis, pod, walk) };
   const hasNoAnswer = diagnosis.reason === 'RegistryUnreachable' || diagnosis.reason === 'PullFailed';
   return hasNoAnswer ? withRegistryService(pull, spec.image ?? '', pod, walk) : pull;
 };

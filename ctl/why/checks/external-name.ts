@@ -65,7 +65,12 @@ export const checkExternalName: Check<Service> = (service, { facts, follow }) =>
   const step = { next: 'correct spec.externalName', command: editCommand(service) };
   if (isFull)
     return meant === null
-      ? { ...found, summary: `it is an alias of Service ${namespace}/${name}, which does not exist`, ...step }
+      ? {
+          ...found,
+          missing: { kind: 'Service', name: name ?? '' },
+          summary: `it is an alias of Service ${namespace}/${name}, which does not exist`,
+          ...step,
+        }
       : undefined;
   if (addressesOfName(target, facts)?.length !== 0) return undefined;
   return {

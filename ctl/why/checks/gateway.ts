@@ -54,7 +54,9 @@ function checkParent(
   if (parent === null) {
     const summary = `its ${kind} ${namespace}/${name} does not exist${didYouMean(name, namesOf(facts, resource, namespace))}`;
     const next = `correct ${child.kind === 'ListenerSet' ? 'parentRef' : 'parentRefs'}, or create the ${kind}`;
-    return [{ id: 'MissingGateway', level: 'down', summary, next, command: editCommand(child) }];
+    return [
+      { id: 'MissingGateway', level: 'down', missing: { kind, name }, summary, next, command: editCommand(child) },
+    ];
   }
   const unseen = { id: 'Condition', level: 'waiting', summary: `${kind} ${name} has not accepted it yet` } as const;
   return [...(parent ? follow(parent) : []), ...(isSeen ? [] : [unseen])];
@@ -133,6 +135,7 @@ export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
     return {
       id: 'MissingGateway',
       level: 'down',
+      missing: { kind: 'GatewayClass', name },
       summary: `nothing serves it: GatewayClass ${name} does not exist${didYouMean(name, namesOf(facts, gatewayClasses))}`,
       next: 'name a class that exists',
       command: editCommand(gateway),

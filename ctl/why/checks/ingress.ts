@@ -35,6 +35,7 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
   return {
     id: 'IngressClass',
     level: 'down',
+    missing: { kind: 'IngressClass', name: name ?? '' },
     summary: `nothing serves it: ${name ? `IngressClass ${name} does not exist${didYouMean(name, classes)}` : 'it has no IngressClass'}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
     next: `set ingressClassName to a class that exists${name === traefikClassName ? ', or run balsactl config set ingress-traefik-class=true' : ''}`,
@@ -91,6 +92,7 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
     return {
       id: 'TLSSecret',
       level: 'down',
+      missing: secret ? undefined : { kind: 'Secret', name: secretName },
       summary: `its TLS Secret ${secretName} ${flaw}`,
       evidence: [
         ...(hosts.length > 0 ? [`needed for ${some(hosts)}`] : []),

@@ -43,6 +43,7 @@ export const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
     return {
       id: 'MissingNode',
       level: 'down',
+      missing: { kind: 'Node', name: nodeName },
       summary: `its node ${nodeName} does not exist`,
       next: pod.status?.startTime
         ? 'the node was removed: the pod is deleted in about a minute, and its controller, if it has one, makes another'

@@ -17,7 +17,7 @@ import type { Remedy, Step } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';
 import { deleteCommand, inTurn, strategicPatchCommand } from '../remedies.ts';
 import type { Walk } from '../walk.ts';
-import { commandFor, editCommand } from '../words.ts';
+import { editCommand } from '../words.ts';
 
 const controllers: readonly Resource[] = [
   replicasets,
@@ -73,7 +73,7 @@ export function changeTemplate(object: KubernetesObject, { facts }: Walk, next: 
   if (operator !== undefined)
     return {
       next: `${next}; make a change in ${operatorName(operator)}, because its operator writes the ${owner.kind}`,
-      command: commandFor(owner, 'balsactl edit', operatorName(operator)),
+      command: editCommand({ ...operator, metadata: { namespace: owner.metadata?.namespace, name: operator.name } }),
     };
   if (owner.kind === 'Pod' || owner.kind === 'Job')
     return { next: `${next}; to change the ${owner.kind}, delete it and create it again` };

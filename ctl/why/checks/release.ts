@@ -33,9 +33,10 @@ const absentFrom = (release: Release, facts: Facts): KubernetesObject[] =>
     (one) => !['Job', 'Pod'].includes(one.kind ?? '') && liveObject(one, release, facts) === null,
   );
 
-const absence = ({ kind, metadata }: KubernetesObject, release: Release) =>
+const absence = ({ kind = '', metadata }: KubernetesObject, release: Release) =>
   ({
     id: 'MissingObject',
+    missing: { kind, name: metadata?.name ?? '' },
     summary: `${kind} ${metadata?.name} of Helm release ${release.metadata.name} does not exist`,
     next: 'helm upgrade with the same chart and values creates it again',
   }) as const;
@@ -119,6 +120,7 @@ function withHookOrder(cause: TracedCause, release: Release, facts: Facts): Trac
   const { missing } = cause;
   const late =
     isOfHook &&
+    cause.id.startsWith('Missing') &&
     missing &&
     absentFrom(release, facts).find(({ kind, metadata }) => kind === missing.kind && metadata?.name === missing.name);
   if (!late) return cause;

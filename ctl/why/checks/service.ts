@@ -148,7 +148,16 @@ export function checkBackend(
     const summary = `its backend Service ${name} does not exist${didYouMean(name, namesOf(facts, services, namespace))}`;
     const others = inOtherNamespaces(facts, services, name);
     const next = `correct the name, or create the Service${others.length > 0 ? `; if that other one is meant, create the ${route.kind} in its namespace` : ''}`;
-    return [{ ...found, id: 'MissingService', summary, evidence: [`needed for ${usedFor}`, ...others], next }];
+    return [
+      {
+        ...found,
+        id: 'MissingService',
+        missing: { kind: 'Service', name },
+        summary,
+        evidence: [`needed for ${usedFor}`, ...others],
+        next,
+      },
+    ];
   }
   const ports = service.spec.ports ?? [];
   const used = portOf(service, port);

@@ -27,6 +27,7 @@ export const checkServiceName: Check<StatefulSet> = (set, { facts }) => {
   const spec = { clusterIP: 'None', selector: selector?.matchLabels ?? template?.metadata?.labels };
   return {
     ...found,
+    missing: { kind: 'Service', name: name ?? '' },
     summary: `its serviceName ${name} names no Service, ${effect}`,
     next: 'pods get names only under that Service, and serviceName cannot be changed; create it',
     command: createCommand(set, { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec }),

@@ -36,7 +36,7 @@ function retarget(
   candidates: readonly (number | string)[],
   pod: Pod,
   facts: Facts,
-): string | Remedy {
+): Remedy {
   const [candidate] = candidates;
   // A route sees only the port that it uses.
   const { ports = [] } = (

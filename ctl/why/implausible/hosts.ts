@@ -102,7 +102,7 @@ function withoutService(mention: Mention, { name, namespace }: Target): Doubts {
     ...found,
     weight: weightOfMissing(mention, Boolean(typo ?? namesake) || (places.length > 0 && host !== name)),
     summary: `${subject}, ${isAwaited && host === name ? 'which does not exist' : lack}${hint}`,
-    missing: isAwaited || setting.isSecret ? undefined : { kind: 'Service', name },
+    missing: setting.isSecret ? undefined : { kind: 'Service', name },
     evidence: [
       ...found.evidence,
       namesake && `${namesake.kind} ${name} exists, but only a Service gives its pods a name`,

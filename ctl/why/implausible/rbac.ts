@@ -61,7 +61,14 @@ function ofOwnBinding(binding: RoleBinding, facts: Facts): Omit<Doubt, 'weight'>
     }));
   const hint = didYouMean(name, namesOf(facts, resources.roles, binding.metadata.namespace));
   const summary = `the roleRef of its ${shortName(binding)} names ${kind} ${name}, which does not exist${hint}`;
-  return [{ summary, next: `create the ${kind}, or create the binding again with another roleRef`, object: binding }];
+  return [
+    {
+      summary,
+      missing: { kind, name },
+      next: `create the ${kind}, or create the binding again with another roleRef`,
+      object: binding,
+    },
+  ];
 }
 
 /** A binding whose subject is nearly this account, and does not exist. */
@@ -79,7 +86,12 @@ function nearBinding(
     );
     if (near === undefined || facts.get(resources.serviceaccounts, near.namespace, near.name, quiet) !== null) continue;
     const summary = `it runs as ServiceAccount ${namespace}/${account}, but ${shortName(binding)} has ${near.namespace}/${near.name} in its subjects, which does not exist`;
-    return { summary, next: `correct the subject's ${near.name === account ? 'namespace' : 'name'}`, object: binding };
+    return {
+      summary,
+      missing: { kind: 'ServiceAccount', name: near.name },
+      next: `correct the subject's ${near.name === account ? 'namespace' : 'name'}`,
+      object: binding,
+    };
   }
   return undefined;
 }
@@ -97,6 +109,7 @@ function withoutBinding({ metadata: { namespace }, spec }: Pod, bindings: readon
   const described = (binding: RoleBinding): string =>
     `${shortName(binding)} has the subjects ${some(binding.subjects?.map((one) => `${one.kind} ${one.namespace ? `${one.namespace}/` : ''}${one.name}`) ?? []) || 'none'}`;
   return {
+    missing: { kind: 'RoleBinding', name: account },
     summary: `it runs with the serviceAccountName ${account}, which no RoleBinding or ClusterRoleBinding names`,
     evidence: [
       ...(strays.length > 0 ? strays : bindings).slice(0, 3).map(described),

@@ -29,10 +29,11 @@ export function explainOutput(
       const found = rule({ pod, container, line: line.slice(0, maxLineLength) }, walk);
       if (found === undefined) continue;
       const evidence = shown.some((one) => one.includes(line)) ? shown : [...shown, `it logged: ${line}`];
-      const { reason, next, command } = found;
+      const { reason, missing, next, command } = found;
       return {
         ...finding,
         summary: `${finding.summary}; ${reason}`,
+        missing,
         evidence,
         next,
         command,

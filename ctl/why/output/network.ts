@@ -34,6 +34,7 @@ export const unresolved: Rule = ({ pod, line }, walk) => {
       next: `connect to ${name}.${places[0]} instead of ${host}`,
     };
   return {
+    missing: { kind: 'Service', name },
     reason: `namespace ${namespace} has no Service ${name}${didYouMean(name, namesOf(facts, services, namespace))}`,
     next: `create Service ${name}, or correct the host in the program's settings`,
   };

@@ -1,5 +1,5 @@
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { Step } from '../explanation.ts';
+import type { Cause, Step } from '../explanation.ts';
 import type { Walk } from '../walk.ts';
 
 export interface OutputLine {
@@ -9,7 +9,7 @@ export interface OutputLine {
   readonly line: string;
 }
 
-export interface Reason extends Step {
+export interface Reason extends Step, Pick<Cause, 'missing'> {
   /** The fact in the pod's spec or in the cluster that leads to that line. */
   readonly reason: string;
   /** The reason says where to look, and not what is wrong there. */

@@ -17,5 +17,5 @@ const causeAnnotation = 'balsa.io/cause';
 export const causeDetails = (cause: EventCause | undefined): { annotations?: Record<string, string> } =>
   cause ? { annotations: { [causeAnnotation]: cause } } : {};
 
-export const hasCause = ({ metadata }: Event, cause: EventCause): boolean =>
-  metadata.annotations?.[causeAnnotation] === cause;
+export const hasCause = (event: Event, cause: EventCause): boolean =>
+  event.metadata?.annotations?.[causeAnnotation] === cause;

@@ -23,3 +23,13 @@ t.test('the cause, which notifications send, quotes no error of the store or the
   for (const [situation, [{ quoted, ...sent }]] of Object.entries(situations))
     t.strictSame([JSON.stringify(sent).includes('marker'), quoted], [false, { text: error }], situation);
 });
+
+t.test("the cause comes from the store's faults and from etcd's alarms", async (t) => {
+  const causeOf = (error: string, faults: string[] = []): string => {
+    const reply = StatusResponse.create({ store: { leaderId: 1n, errors: [error], faults }, members });
+    return storeRule.judge({ now: 0, reply, answers: new Map() })[0].cause;
+  };
+  t.match(causeOf('an error', ['DiskFull']), /^the server's disk is full/);
+  t.match(causeOf('memberID:1 alarm:NOSPACE '), /^the store has reached its quota/);
+  t.match(causeOf("the server's disk is full"), /only balsactl shows it$/);
+});

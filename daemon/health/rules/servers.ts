@@ -1,5 +1,6 @@
 // The problems of the store and the API.
 import type { StatusResponse } from '../../../proto/generated/balsa/control/v1/control.ts';
+import type { StoreFault } from '../../store/store.ts';
 import { ofEveryServer } from '../cluster-components.ts';
 import { type Problem, runStatus } from '../problem.ts';
 import type { ServerFacts, ServerRule } from '../rule.ts';
@@ -32,21 +33,24 @@ export const clusterProblem = (
   next,
 });
 
-/** Errors can quote stored objects, an external etcd or a webhook, so only those that are recognized have a cause. */
-const knownErrors: readonly (readonly [pattern: RegExp, cause: string])[] = [
-  [/alarm:NOSPACE/, 'the store has reached its quota (alarm NOSPACE)'],
-  [/alarm:CORRUPT/, "a member's data is damaged (alarm CORRUPT)"],
-  [
-    /the server's disk is full/,
-    "the server's disk is full: free space or inodes on it, and writes resume by themselves",
-  ],
-  [/no leader/, 'the store has no leader'],
-  [/the store answers no reads/, 'this server has fallen behind the leader, or does not reach it'],
-  [/(the store|etcd) does not answer/, 'the store does not answer'],
+/** Each has the text by which etcd reports it, if there is one. */
+const knownFaults: readonly { cause: string; fault?: StoreFault; etcdText?: string }[] = [
+  { etcdText: 'alarm:NOSPACE', cause: 'the store has reached its quota (alarm NOSPACE)' },
+  { etcdText: 'alarm:CORRUPT', cause: "a member's data is damaged (alarm CORRUPT)" },
+  {
+    fault: 'DiskFull',
+    cause: "the server's disk is full: free space or inodes on it, and writes resume by themselves",
+  },
+  { fault: 'NoLeader', etcdText: 'etcdserver: no leader', cause: 'the store has no leader' },
+  { fault: 'ReadsStalled', cause: 'this server has fallen behind the leader, or does not reach it' },
+  { fault: 'NoAnswer', cause: 'the store does not answer' },
 ];
 
-function causeOf(errors: string): Pick<Problem, 'cause' | 'quoted'> {
-  const causes = knownErrors.filter(([pattern]) => pattern.test(errors)).map(([, cause]) => cause);
+/** Errors can quote stored objects, an external etcd or a webhook, so only a known fault has a cause. */
+function causeOf(errors: string, faults: readonly string[] = []): Pick<Problem, 'cause' | 'quoted'> {
+  const causes = knownFaults
+    .filter(({ fault, etcdText }) => (fault && faults.includes(fault)) || (etcdText && errors.includes(etcdText)))
+    .map(({ cause }) => cause);
   return {
     cause: causes.join('; ') || 'its error can quote stored data, so only balsactl shows it',
     quoted: { text: errors },
@@ -57,14 +61,15 @@ export const storeRule: ServerRule = {
   name: 'store',
   judge({ reply, answers }) {
     const errors = [...(reply.store?.errors ?? []), reply.apiError].filter(Boolean).join('; ');
+    const faults = reply.store?.faults;
     if (!lacksQuorum(reply))
       return errors
-        ? [{ ...clusterProblem('store', 'StoreFails', 'The store or the API fails', ''), ...causeOf(errors) }]
+        ? [{ ...clusterProblem('store', 'StoreFails', 'The store or the API fails', ''), ...causeOf(errors, faults) }]
         : [];
 
     const silent = reply.members.filter(({ id }) => !answers.has(id)).map(({ name }) => name);
     const summary = 'The store has no quorum: pods keep running, but nothing can be changed, and no pod moves';
-    const why = silent.length > 0 ? { cause: `no answer from ${silent.join(', ')}` } : causeOf(errors);
+    const why = silent.length > 0 ? { cause: `no answer from ${silent.join(', ')}` } : causeOf(errors, faults);
     return [{ ...clusterProblem('quorum', 'NoQuorum', summary, '', { advice: noQuorumHint }), ...why }];
   },
 };
@@ -79,11 +84,13 @@ export const otherStoresRule: ServerRule = {
       failingChecks.some(({ name }) => name === 'etcd-readiness') || store?.leaderId === 0n
         ? []
         : (store?.errors ?? []).filter((error) => !reply.store?.errors.includes(error));
-    return ofEveryServer(reply, answers, (answer) => [{ errors: ownErrors(answer).join('; ') }])
+    return ofEveryServer(reply, answers, (answer) => [
+      { errors: ownErrors(answer).join('; '), faults: answer.store?.faults },
+    ])
       .filter(({ errors }) => errors !== '')
-      .map(({ server, errors }) => ({
+      .map(({ server, errors, faults }) => ({
         ...clusterProblem(`store/${server}`, 'StoreFails', `The store of server ${server} fails`, ''),
-        ...causeOf(errors),
+        ...causeOf(errors, faults),
         object: { kind: 'Server', name: server },
         node: server,
       }));

@@ -92,6 +92,7 @@ function claimsOf(cycle: Cycle): Claims | Rejection {
       return rejection(
         `persistentvolumeclaim "${claim.metadata.name}" is being switched to its copy on node ${nextNode}`,
         true,
+        'Switching',
       );
   }
   return { bound: claims.filter(isBound), delayed: unbound.map((claim) => choicesFor(cycle, claim)) };

@@ -30,10 +30,14 @@ const fillingMs = 300_000;
 /** How long after a class is created pods wait for the nodes to measure its path. */
 const measuringMs = 30_000;
 
-const noRoom = rejection('node(s) did not have enough free storage for a volume of enforced size', true);
-const failingDisk = rejection('node(s) had a full or failing disk for a new volume', true);
-const holdsNoCopy = rejection('node(s) lack DRBD, which a replicated volume needs', true);
-const noSecondNode = rejection('a replicated volume needs a second node with enough free storage', true);
+const noRoom = rejection('node(s) did not have enough free storage for a volume of enforced size', true, 'NoFirmRoom');
+const failingDisk = rejection('node(s) had a full or failing disk for a new volume', true, 'FailingDisk');
+const holdsNoCopy = rejection('node(s) lack DRBD, which a replicated volume needs', true, 'HoldsNoCopy');
+const noSecondNode = rejection(
+  'a replicated volume needs a second node with enough free storage',
+  true,
+  'NoSecondCopy',
+);
 
 /** The disk space that one volume is going to take. */
 interface Demand {
@@ -149,7 +153,11 @@ export class NewLocalVolumes {
       if (directory === undefined || !isNew || (nodes.length === 1 && !isFirm)) continue;
       const isMeasuring = (node: Node | undefined) => node && disksOf(node) && !diskOf(node, directory);
       if (nodes.some((info) => isReachable(info) && isMeasuring(info.node)))
-        return rejection(`waiting for the nodes to measure their free storage in ${resolve('/', directory)}`, true);
+        return rejection(
+          `waiting for the nodes to measure their free storage in ${resolve('/', directory)}`,
+          true,
+          'Measuring',
+        );
     }
     return undefined;
   }
@@ -211,7 +219,7 @@ export class NewLocalVolumes {
     const nodes = infos.flatMap(({ node }) => node ?? []);
     const classes = claims.map((claim) => this.#classes.get(claim));
     const obstacle = classes.map((storageClass) => whyClusterCannotReplicate(nodes, storageClass)).find(Boolean);
-    if (obstacle !== undefined) return rejection(obstacle, true);
+    if (obstacle !== undefined) return rejection(obstacle, true, 'NoSecondCopy');
 
     const isUnusable = (demand: DiskDemand): boolean => lacksFirmRoom(demand) || demand.disk.fault !== undefined;
     return infos

@@ -46,6 +46,7 @@ import {
   type RangeResult,
   type Store,
   StoreError,
+  type StoreFault,
   type StoreStatus,
   type TxnRequest,
   type TxnResult,
@@ -277,6 +278,13 @@ export class EmbeddedStore implements Store {
         clientUrls,
         isLearner: learners.has(id),
       }));
+  }
+
+  faults(): StoreFault[] {
+    const faults: StoreFault[] = this.diskGuard.problem() === undefined ? [] : ['DiskFull'];
+    if (!this.thread.state?.leader) faults.push('NoLeader');
+    else if (this.thread.areReadsStalled) faults.push('ReadsStalled');
+    return faults;
   }
 
   async status(): Promise<StoreStatus> {

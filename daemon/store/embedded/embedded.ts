@@ -12,7 +12,7 @@ import { storeMetrics } from '../etcd/metrics.ts';
 import { plainHandler } from '../etcd/plain.ts';
 import { etcdMethods } from '../etcd/services.ts';
 import type { SnapshotStream } from '../snapshot/snapshot-file.ts';
-import { type Store, StoreError } from '../store.ts';
+import { type Store, StoreError, type StoreFault } from '../store.ts';
 import { storeCallStatus } from '../store-error-table.ts';
 import type { Retention } from './auto-compaction.ts';
 import { refuseClonedMember } from './cloned-member.ts';
@@ -106,6 +106,8 @@ export interface RunningStore {
   handOver(): Promise<void>;
   /** Says so when this member has had no leader for longer than an election takes, or answers no reads. */
   problem(): string | undefined;
+  /** What is wrong with this member at the moment. */
+  faults?(): StoreFault[];
   /** The metrics that etcd's alerts and dashboards read, as text. */
   alertMetrics?(): Promise<string>;
   /** The Raft log's fsyncs so far, in seconds. */
@@ -208,6 +210,7 @@ export async function startEmbeddedStore(options: EmbeddedStoreOptions): Promise
         : 'the store answers no reads: this server has fallen behind the leader, or does not reach it';
       return [fault, running.diskGuard.problem()].filter(Boolean).join('; ');
     },
+    faults: () => running.faults(),
     alertMetrics: () => storeMetrics(running, 'etcd_'),
     fsyncs: running.thread.fsyncs,
     refuseRequests: () => running.close(),
