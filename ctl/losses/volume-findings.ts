@@ -1,5 +1,6 @@
 // What `balsactl why` says of a local-path volume whose data is lost or at risk.
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import { rated } from '../../daemon/health/rules/levels.ts';
 import { isMissing, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import { copyLine, replicationHealth, verdictText } from '../../daemon/volumes/replication/rules/health.ts';
 import { nodesIn, type Objects } from './known-objects.ts';
@@ -8,8 +9,7 @@ import { nodesIn, type Objects } from './known-objects.ts';
 export function checkMissingVolume(volume: PersistentVolume) {
   if (!isMissing(volume)) return undefined;
   return {
-    id: 'VolumeMissing',
-    level: 'down',
+    ...rated('VolumeMissing'),
     summary: `node ${localPathOf(volume)?.node} does not find the volume's data`,
     evidence: [volume.status?.message ?? ''],
     next: 'mount its disk or put its directory back, and the node goes on by itself; see what else is missing',
@@ -17,23 +17,11 @@ export function checkMissingVolume(volume: PersistentVolume) {
   } as const;
 }
 
-const levels = {
-  Protected: 'note',
-  Off: 'note',
-  Syncing: 'will-break',
-  Degraded: 'will-break',
-  Unknown: 'will-break',
-  Paused: 'waiting',
-  Waiting: 'down',
-} as const;
-
 export function checkReplication(volume: PersistentVolume, { facts }: { readonly facts: Objects }) {
   const health = replicationHealth(volume, nodesIn(facts));
   if (health === undefined) return undefined;
   return {
-    id: 'VolumeReplication',
-    level: levels[health.state],
-    ...(health.state === 'Paused' && { warns: true as const }),
+    ...rated(`VolumeReplication/${health.state}`),
     summary: `the volume ${verdictText(health)}`,
     evidence: health.copies.map(copyLine),
     next: health.next,

@@ -1,34 +1,17 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { type Finding, isFault } from '../../daemon/health/finding.ts';
+import type { CauseId } from '../../daemon/health/rules/levels.ts';
 
 export { isFault, isMild, isTrouble } from '../../daemon/health/finding.ts';
-
-/** The names of causes. Scripts may rely on them; docs/reference/why.md lists them. */
-export const causeIds = [
-  ...['CrashLoop', 'ContainerFailed', 'ContainerExits', 'OOMKilled', 'CommandNotFound', 'CannotStart', 'RunAsNonRoot'],
-  ...['ImagePull', 'Restarted', 'LoggedError', 'SuspectVariable', 'LimitReached'],
-  ...['ReadinessProbe', 'LivenessProbe', 'StartupProbe', 'ReadinessGate'],
-  ...['MissingConfigMap', 'MissingSecret', 'MissingKey', 'MountFailed', 'SandboxFailed', 'Evicted', 'PodFailed'],
-  ...['Starting', 'InitWaits', 'SidecarRuns', 'ShimUnresponsive'],
-  ...['Unschedulable', 'SchedulingGates', 'NoScheduler'],
-  ...['Quota', 'LimitRange', 'PodSecurity', 'AdmissionDenied', 'WebhookDown', 'PluginFailed', 'MissingServiceAccount'],
-  ...['CreateFailed'],
-  ...['RolloutPaused', 'RolloutStuck', 'RollingOut', 'NoEligibleNode', 'JobFailed', 'JobStuck', 'Suspended'],
-  ...['Autoscaler', 'MixedBuilds'],
-  ...['SelectorMatchesNothing', 'SelectorMismatch', 'TargetPort', 'NoEndpoints', 'ScaledToZero'],
-  ...['LoadBalancerPending', 'NetworkPolicy', 'ExternalName'],
-  ...['NameNotResolved', 'ConnectionFailed', 'RequestFailed'],
-  ...['MissingService', 'MissingServicePort', 'TLSSecret', 'Certificate', 'IngressClass', 'MissingGateway'],
-  ...['RouteRejected'],
-  ...['MissingClaim', 'MissingStorageClass', 'WaitForFirstConsumer', 'ClaimUnbound', 'ClaimLost', 'VolumeReleased'],
-  ...['VolumeMissing', 'VolumeOperation', 'VolumeReplication', 'VolumeUnused', 'VolumeSpace'],
-  ...['NodeNotReady', 'NodePressure', 'NodeProblem', 'ComponentFailed', 'PodNetworkDegraded', 'MissingNode'],
-  ...['Failover', 'Cordoned', 'DisruptionBudget'],
-  ...['Implausible', 'UnknownField', 'Candidates', 'StaleSettings'],
-  ...['ReleaseFailed', 'MissingObject'],
-  ...['Finalizer', 'Terminating', 'Condition', 'WarningEvent'],
-] as const;
-export type CauseId = (typeof causeIds)[number];
+export {
+  asAwaited,
+  asNeeded,
+  asPast,
+  asWarning,
+  type Case,
+  type CauseId,
+  rated,
+} from '../../daemon/health/rules/levels.ts';
 
 export interface ObjectName {
   readonly apiVersion: string;
@@ -140,12 +123,6 @@ const symptoms: ReadonlySet<CauseId> = new Set([
 export const isSymptom = ({ id }: Cause): boolean => symptoms.has(id);
 
 export const isRootFault = (finding: Cause): boolean => isFault(finding) && !isSymptom(finding);
-
-export const asWarning = <T extends Cause>(finding: T): T => ({ ...finding, level: 'will-break' });
-
-/** A Service without endpoints may be meant to rest, but it fails whoever needs it. */
-export const asNeeded = <T extends Cause>(finding: T): T =>
-  finding.id === 'ScaledToZero' || finding.id === 'NoEndpoints' ? { ...finding, level: 'down' } : finding;
 
 /** Notes about a spec. They are kept where only the faults of an object that was followed would count. */
 export const isRemark = ({ id }: Cause): boolean => id === 'Candidates' || id === 'MissingService';

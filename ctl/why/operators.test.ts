@@ -95,7 +95,7 @@ t.test('a custom resource leads to its failing pod first, and a change goes to t
     causes.map(({ id, objects }) => `${id} ${objects[0]!.name}`),
     ['ImagePull db-2', 'Condition db'],
   );
-  t.equal(causes[0]!.command, 'balsactl edit database.example.org/db -n default');
+  t.equal(causes[0]!.command.line, 'balsactl edit database.example.org/db -n default');
   t.equal(stateOf(database('False'), thoroughFacts(held)), '1 of 2 pods ready');
   t.match(causesOf(database('False'), { pods: [] }), [{ id: 'Condition', level: 'down' }]);
 });

@@ -2,6 +2,7 @@
 
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { levelOfDoubt } from '../../../daemon/health/rules/levels.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../../daemon/lib/semaphore.ts';
 import { grpcStatus, hasStatus } from '../../../daemon/transport/grpc/status.ts';
@@ -179,7 +180,7 @@ function lastChange(timelines: Evidence['timelines'], now: number): string[] {
 /** A host that no Service has may be an unused default, unless there was such a Service. */
 function withDeletedServices(causes: readonly TracedCause[], timelines: Evidence['timelines']): TracedCause[] {
   const deletions = allChanges(timelines).filter(({ type }) => type === 'Deleted');
-  const level = causes.some(isFault) ? 'down' : 'will-break';
+  const level = levelOfDoubt('odd', causes.some(isFault) ? 'down' : undefined)!;
   const isDeleted = (cause: TracedCause): boolean =>
     cause.id === 'MissingService' && !isTrouble(cause) && deletions.some((change) => names(cause, change));
   return ranked(causes.map((cause) => (isDeleted(cause) ? { ...cause, level } : cause)));

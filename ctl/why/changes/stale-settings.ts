@@ -3,7 +3,7 @@
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { ConfigMap, Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type Cause, keyOfName, nameOf, type ObjectName, type TracedCause } from '../explanation.ts';
+import { type Cause, keyOfName, nameOf, type ObjectName, rated, type TracedCause } from '../explanation.ts';
 import { shortName } from '../words.ts';
 import type { Change, Timeline } from './recorded-changes.ts';
 import { changeLines, objectOf } from './wording.ts';
@@ -59,8 +59,7 @@ function staleIn(pod: Pod, container: Container, { changes, states }: Timeline, 
   const use = keys.map((key) => fixedUse(pod, container, change, key)).find(Boolean);
   if (use === undefined) return [];
   return {
-    level: 'will-break',
-    id: 'StaleSettings',
+    ...rated('StaleSettings'),
     summary: `container ${container.name} still uses the old values of ${shortName(objectOf(change))}: ${use} is read only at the start`,
     evidence: changeLines(change, change.fields, now),
     next: 'to give it the new value, restart its workload with balsactl rollout restart',

@@ -12,8 +12,7 @@ import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts'
 import type { Event, Secret } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
-import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { annotateCommand } from '../remedies.ts';
@@ -51,8 +50,7 @@ function unattended(
   const hasExpired = typeof read !== 'string' && Date.parse(new X509Certificate(read.pem).validTo) < now;
   if ((secret !== null && !hasExpired) || certManagerAnnotationOf(owner)) return undefined;
   return {
-    id: 'Certificate',
-    level: levelAfter(now - lastEdited(owner), graceMs.order),
+    ...rated('Certificate/notOrdered', now - lastEdited(owner)),
     summary: `${subject} ${hasExpired ? 'has expired, and nothing renews it' : 'has not been ordered'}`,
     next: 'set acme-email with balsactl config set, if this shows none',
     command: 'balsactl config get acme-email',
@@ -74,26 +72,33 @@ export function checkIssuance(
   const subject = `its certificate ${name}`.trim();
   if (event === undefined) return name === '' ? undefined : unattended(owner, subject, secret, facts.now);
   if (!event.related) return undefined;
-  const findings: Partial<Record<CertificateReason, Omit<Cause, 'id'>>> = {
-    CertificateOrdered: { level: isUnusable ? 'waiting' : 'note', summary: `${subject} is being issued` },
+  const findings: Partial<Record<CertificateReason, Cause>> = {
+    CertificateOrdered: {
+      ...rated(isUnusable ? 'Certificate/ordered' : 'Certificate/hasAnother'),
+      summary: `${subject} is being issued`,
+    },
     CertificateFailed: {
-      level: 'down',
+      ...rated('Certificate'),
       summary: `${subject} cannot be issued`,
       next: `${orderAdvice(event)}; then wait, or try again now`,
       command: annotateCommand(owner, retryAnnotation, String(Math.floor(facts.now / 1000))),
     },
     CertificateRefused: {
       // The user may have provided it, as for a wildcard.
-      level: secret && !isUnusable && !secret.metadata.annotations?.[serverAnnotation] ? 'note' : 'down',
+      ...rated(
+        secret && !isUnusable && !secret.metadata.annotations?.[serverAnnotation]
+          ? 'Certificate/hasAnother'
+          : 'Certificate',
+      ),
       summary: `${subject} is not issued as asked`,
       next: "name a TLS Secret and only this namespace's public hosts, without wildcards, and on a Gateway add an HTTP listener; or provide the Secret yourself",
     },
     CertificateNotManaged: {
-      level: isUnusable ? 'down' : 'note',
+      ...rated(isUnusable ? 'Certificate' : 'Certificate/hasAnother'),
       summary: `Balsa does not issue ${subject}`,
       next: 'to have it issued, name a Secret that does not exist yet, and remove any annotation of cert-manager',
     },
   };
   const finding = findings[event.reason as CertificateReason];
-  return finding && { id: 'Certificate', evidence: [event.message ?? ''], ...finding };
+  return finding && { evidence: [event.message ?? ''], ...finding };
 }

@@ -15,7 +15,7 @@ import {
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { type Advice, adviceFor } from '../advice.ts';
-import { type Cause, type CauseId, isFault } from '../explanation.ts';
+import { type Case, type Cause, isFault, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
@@ -31,7 +31,7 @@ interface Refused {
   readonly walk: Walk;
 }
 
-const fault = (finding: Omit<Cause, 'level'>): Cause => ({ ...finding, level: 'down' });
+const fault = (finding: Omit<Cause, 'id' | 'level'> & { id: Case }): Cause => ({ ...finding, ...rated(finding.id) });
 
 const texts = messagePatterns.refusal;
 
@@ -74,7 +74,7 @@ function webhookDown({ parts: [name = '', error = ''], walk: { facts, follow } }
 
 /** A refusal that a change of the pod template ends. The pattern's last group is the evidence. */
 const ofTemplate =
-  (id: CauseId, words: (first: string, namespace: string, facts: Facts) => [summary: string, next: string]) =>
+  (id: Case, words: (first: string, namespace: string, facts: Facts) => [summary: string, next: string]) =>
   ({ owner, parts, walk }: Refused): Cause => {
     const [summary, next] = words(parts[0] ?? '', owner.metadata?.namespace ?? '', walk.facts);
     const evidence = id === 'PodSecurity' ? parts.at(-1)?.split(texts.betweenViolations) : parts.slice(-1);
@@ -225,7 +225,7 @@ export function explainRefusal(owner: KubernetesObject, message: string, walk: W
   const [obstacle, isGone] = lifted.find(([row]) => row.test(message)) ?? [];
   if (isGone?.(obstacle!.exec(message)!.slice(1), owner.metadata?.namespace ?? '', walk.facts)) {
     const summary = 'its pods are no longer refused, and its controller will try again';
-    return [{ id: 'CreateFailed', level: 'waiting', summary, evidence: [`the last attempt: ${message}`] }];
+    return [{ ...rated('CreateFailed/lifted'), summary, evidence: [`the last attempt: ${message}`] }];
   }
   const [pattern, explain] = refusals.find(([row]) => row.test(message))!;
   return findingsOf(explain({ owner, parts: pattern.exec(message)!.slice(1), walk }));

@@ -3,7 +3,7 @@ import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/re
 import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { HorizontalPodAutoscaler } from '../../../daemon/apimachinery/types/autoscaling-v2.ts';
 import { deployments, pods, replicasets, statefulsets } from '../../../daemon/apimachinery/types/resources.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import type { Check } from '../walk.ts';
@@ -19,7 +19,7 @@ export const scales = ({ spec }: HorizontalPodAutoscaler, { kind, metadata }: Ku
 function atLimit({ spec, status }: HorizontalPodAutoscaler): Cause[] {
   if (!status?.conditions?.some((one) => one.status === 'True' && one.reason === 'TooManyReplicas')) return [];
   const summary = `the load asks for more than its maxReplicas of ${spec?.maxReplicas}`;
-  return [{ level: 'will-break', id: 'Autoscaler', summary, next: "raise spec.maxReplicas, or the pods' requests" }];
+  return [{ ...rated('Autoscaler'), summary, next: "raise spec.maxReplicas, or the pods' requests" }];
 }
 
 /** An autoscaler measures every pod that its target's selector matches, whoever owns it. */
@@ -34,7 +34,7 @@ function foreignPods(target: Deployment, facts: Facts): Cause[] {
   if (others.length === 0) return [];
   const summary = `it also measures ${some(others.map(shortName))}, whose labels match its target's selector ${labels}`;
   const next = `give those pods other labels, or create ${shortName(target)} again with a selector of its own`;
-  return [{ level: 'will-break', id: 'Autoscaler', summary, next }];
+  return [{ ...rated('Autoscaler'), summary, next }];
 }
 
 export const checkAutoscaler: Check<HorizontalPodAutoscaler> = (scaler, { facts, follow }) => {
@@ -50,8 +50,7 @@ export const checkAutoscaler: Check<HorizontalPodAutoscaler> = (scaler, { facts,
     ];
   const names = namesOf(facts, resource, namespace);
   return {
-    id: 'Autoscaler',
-    level: 'down',
+    ...rated('Autoscaler/withoutTarget'),
     missing: { kind: resource.kind, name },
     summary: `its target ${kind} ${name} does not exist${didYouMean(name, names)}`,
     evidence: [`the namespace has: ${some(names, 8) || 'none'}`],

@@ -8,9 +8,8 @@ import {
   storageclasses,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { noProvisioner } from '../../../daemon/apimachinery/volume-match.ts';
-import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
-import { type Cause, isFault, isMild } from '../explanation.ts';
+import { type Cause, isFault, isMild, rated } from '../explanation.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
@@ -39,8 +38,7 @@ type Claim = PersistentVolumeClaim;
 const lost: Check<Claim> = (claim) =>
   claim.status?.phase === 'Lost'
     ? {
-        id: 'ClaimLost',
-        level: 'down',
+        ...rated('ClaimLost'),
         missing: { kind: 'PersistentVolume', name: claim.spec.volumeName ?? '' },
         summary: `its PersistentVolume ${claim.spec.volumeName} is gone, or belongs to another claim`,
         next: 'create that PersistentVolume again, for the same storage',
@@ -50,8 +48,7 @@ const lost: Check<Claim> = (claim) =>
 const missingVolume: Check<Claim> = ({ spec: { volumeName } }, { facts }) =>
   volumeName && facts.get(persistentvolumes, undefined, volumeName) === null
     ? {
-        id: 'ClaimUnbound',
-        level: 'down',
+        ...rated('ClaimUnbound'),
         missing: { kind: 'PersistentVolume', name: volumeName },
         summary: `PersistentVolume ${volumeName} does not exist${didYouMean(volumeName, namesOf(facts, persistentvolumes))}`,
         next: 'create that volume, or create the claim again without volumeName',
@@ -62,9 +59,8 @@ const missingClass: Check<Claim> = ({ spec: { storageClassName: name, volumeName
   if (!name || volumeName || facts.get(storageclasses, undefined, name) !== null) return undefined;
   const classes = namesOf(facts, storageclasses);
   return {
-    id: 'MissingStorageClass',
+    ...rated('MissingStorageClass'),
     missing: { kind: 'StorageClass', name },
-    level: 'down',
     summary: `StorageClass ${name} does not exist${didYouMean(name, classes)}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
     next: "create that class, or create the claim again with another; a claim's class cannot be changed, and a StatefulSet takes it from its volumeClaimTemplates",
@@ -85,8 +81,7 @@ const firstConsumer: Check<Claim> = (claim, { facts, follow }) => {
   const faults = users?.slice(0, 1).flatMap(follow).filter(isFault) ?? [];
   if (faults.length > 0) return faults;
   return {
-    id: 'WaitForFirstConsumer',
-    level: users?.length ? 'waiting' : 'note',
+    ...rated(users?.length ? 'WaitForFirstConsumer' : 'WaitForFirstConsumer/unused'),
     summary: `it gets its volume once a pod that uses it is scheduled (WaitForFirstConsumer)${users?.length === 0 ? ', and no pod uses it yet' : ''}`,
   };
 };
@@ -96,11 +91,9 @@ const unbound: Check<Claim> = (claim, { facts }) => {
   const storageClass = facts.get(storageclasses, undefined, storageClassName ?? '');
   const waited = since(claim.metadata.creationTimestamp, facts);
   const event = facts.events(claim).find(({ reason }) => reason !== 'ExternalProvisioning');
-  const found = { id: 'ClaimUnbound' } as const;
   if (event?.type === 'Warning')
     return {
-      ...found,
-      level: 'down',
+      ...rated('ClaimUnbound'),
       summary: 'it gets no volume',
       evidence: [event.message ?? '', ...freeInOtherClasses(claim, facts)],
       next: bindingAdvice(
@@ -112,8 +105,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
   if (storageClass === undefined) return undefined;
   if (storageClass === null || storageClass.provisioner === noProvisioner)
     return {
-      ...found,
-      level: levelAfter(waited, graceMs.binding),
+      ...rated('ClaimUnbound/unmatched', waited),
       summary: `no PersistentVolume matches it, and ${storageClass ? `StorageClass ${storageClassName} provisions none` : 'it has no StorageClass'}`,
       evidence: [
         `it wants ${resources?.requests?.['storage']}, ${accessModes.join(' and ')}`,
@@ -123,8 +115,7 @@ const unbound: Check<Claim> = (claim, { facts }) => {
       command: 'balsactl get persistentvolumes,storageclasses',
     };
   return {
-    ...found,
-    level: levelAfter(waited, graceMs.provisioning),
+    ...rated('ClaimUnbound/provisioning', waited),
     summary: `the provisioner ${storageClass.provisioner} has not made its volume`,
     next: `install or start ${storageClass.provisioner}, or create the claim again with another storageClassName`,
   };
@@ -156,9 +147,8 @@ export const checkPodClaims: Check<Pod> = (pod, { facts, follow }) => {
     // The claim of an ephemeral volume is created after the pod.
     if (!pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name)) return [];
     return {
-      id: 'MissingClaim',
+      ...rated('MissingClaim'),
       missing: { kind: 'PersistentVolumeClaim', name },
-      level: 'down',
       summary: `PersistentVolumeClaim ${name} does not exist${didYouMean(name, namesOf(facts, persistentvolumeclaims, namespace))}`,
       evidence: inOtherNamespaces(facts, persistentvolumeclaims, name),
       next: 'create the claim, or set claimName to one of those that exist',

@@ -16,10 +16,11 @@ import type { Ingress } from '../../../daemon/apimachinery/types/networking-v1.t
 import { ingressclasses, leases } from '../../../daemon/apimachinery/types/resources.ts';
 import { commandText, runStatus } from '../../../daemon/health/problem.ts';
 import { effects, hasWarning, kinds } from '../../../daemon/health/rules/components.ts';
+import { graceMs } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import type { Component } from '../../../proto/generated/balsa/control/v1/control.ts';
-import { asWarning, type Cause, type CauseId, isFault, isMild, type TracedCause } from '../explanation.ts';
+import { asWarning, type Cause, type CauseId, isFault, isMild, rated, type TracedCause } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 import { since } from '../words.ts';
 import { gatewayClasses } from './gateway.ts';
@@ -29,8 +30,7 @@ import { usesClusterDns } from './service-client.ts';
 function findingOf(node: string, { name, state, message }: Component): Cause {
   const effect = own(effects, name);
   return {
-    id: 'ComponentFailed',
-    level: 'down',
+    ...rated('ComponentFailed'),
     summary: `the node's component ${name} is ${state}${effect ? `, so ${effect}` : ''}`,
     evidence: [message],
     next: `fix the error above on node ${node}, where journalctl -u balsad has more; balsad keeps trying`,
@@ -54,8 +54,7 @@ const warningsOf = (components: readonly Component[] | undefined): Cause[] =>
   (components ?? []).filter(hasWarning).map(({ kind = '', message }) => {
     const { advice = 'see the state of the cluster', command } = own(kinds, kind)?.next ?? runStatus;
     return {
-      id: 'NodeProblem',
-      level: 'will-break',
+      ...rated('NodeProblem'),
       summary: message,
       next: advice,
       command: command && commandText(command),
@@ -86,8 +85,7 @@ export const checkServer: Check<KubernetesObject> = ({ metadata }, { facts }) =>
   if (answered !== undefined)
     return [...failuresOf(undefined, answered).map((component) => findingOf(name, component)), ...warningsOf(answered)];
   return {
-    id: 'NodeNotReady',
-    level: 'down',
+    ...rated('NodeNotReady'),
     summary: 'the server does not answer',
     next: 'check that the machine is up and runs balsad; on that node, run',
     command: 'balsactl doctor',
@@ -204,9 +202,6 @@ function failingFor(object: KubernetesObject, found: readonly Cause[], walk: Wal
   );
 }
 
-/** Longer than a change of leader takes. */
-const leaseTimeoutMs = 60_000;
-
 /** With `--disable controllers`, another controller manager should hold their Lease. */
 function withoutControllers(object: KubernetesObject, found: readonly Cause[], { facts }: Walk): Cause[] {
   const waits = found.some(({ level }) => level === 'waiting') && !found.some(isFault);
@@ -216,10 +211,10 @@ function withoutControllers(object: KubernetesObject, found: readonly Cause[], {
   );
   if (leader === undefined || leader.some(({ name }) => name === 'controllers')) return [];
   const lease = facts.get(leases, 'kube-system', 'kube-controller-manager', { quiet: true });
-  if (lease !== null && since(lease?.spec?.renewTime, facts) < leaseTimeoutMs) return [];
+  if (lease !== null && since(lease?.spec?.renewTime, facts) < graceMs.lease) return [];
   const summary = 'the component controllers is disabled, and no other controller manager holds its Lease';
   const next = 'start your controller manager, or take controllers out of the setting disable';
-  return [{ id: 'ComponentFailed', level: 'down', summary, next }];
+  return [{ ...rated('ComponentFailed'), summary, next }];
 }
 
 /** Failures of active checks that a failing component explains. */

@@ -6,7 +6,7 @@ import { commandText } from '../../../daemon/health/problem.ts';
 import { mayBeStarting } from '../../../daemon/health/rules/api-services.ts';
 import { startingMs } from '../../../daemon/health/rules/progress.ts';
 import { stepForReason } from '../advice.ts';
-import type { Cause } from '../explanation.ts';
+import { asAwaited, type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check } from '../walk.ts';
 import { since } from '../words.ts';
@@ -30,8 +30,7 @@ export function failing(object: KubernetesObject, conditions: readonly Condition
     if (bad === undefined || (status !== bad && !isPending) || harmlessReasons.includes(reason)) return [];
     const isOutdated = (observedGeneration ?? Infinity) < (object.metadata?.generation ?? 0);
     return {
-      id: 'Condition',
-      level: isPending || isOutdated ? 'waiting' : 'down',
+      ...rated(isPending || isOutdated ? 'Condition/pending' : 'Condition'),
       summary: `${where}${type} is ${status}${reason ? ` (${reason})` : ''}`,
       evidence: message ? [String(message)] : [],
       ...stepForReason(object, reason),
@@ -41,8 +40,7 @@ export function failing(object: KubernetesObject, conditions: readonly Condition
 
 export const checkApiService: Check<APIService> = (service, { facts }) =>
   checkConditions(service).map((finding) => ({
-    ...finding,
-    ...(mayBeStarting(service, facts.now) && { level: 'waiting' }),
+    ...(mayBeStarting(service, facts.now) ? asAwaited(finding) : finding),
     next: 'repair its server, or delete the APIService if its add-on was removed',
     ...(service.spec?.service && {
       command: commandText([
@@ -72,5 +70,5 @@ export const checkConditionsOfStarting = (object: KubernetesObject, facts: Facts
   entriesOf(conditionsOf(object)).flatMap((condition) => {
     const ageMs = since(condition.lastTransitionTime ?? object.metadata?.creationTimestamp, facts);
     const isExpected = readiness.test(condition.type) && ageMs < startingMs;
-    return failing(object, [condition]).map((found) => (isExpected ? { ...found, level: 'waiting' } : found));
+    return failing(object, [condition]).map((found) => (isExpected ? asAwaited(found) : found));
   });

@@ -2,7 +2,7 @@ import { stableMs } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { isAboutToRestart } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import { explainOutput, explainRunning, lastingRules } from '../output/index.ts';
 import { maxLineLength, repeatedLines, searchedLines } from '../settings/log-errors.ts';
 import type { Check } from '../walk.ts';
@@ -37,22 +37,22 @@ export const crashed: Check<Subject> = (subject, walk) => {
   const log = searched && [...new Set(searched.slice(-shownLines))];
   const heading = log?.length ? 'last log lines:' : 'it logged nothing';
   const output = log ? [heading, ...log.map((line) => `  ${line}`)] : [];
-  const found = { level: 'down', evidence: [...restarts(subject), run.message ?? '', ...output] } as const;
+  const found = { evidence: [...restarts(subject), run.message ?? '', ...output] } as const;
   if (run.exitCode === 0) {
     const summary = `${title} ends with exit code 0 and is restarted each time`;
     const hint = (spec.command ?? spec.args) ? '' : "it has no command, and the image's own may be only a shell; ";
     const next = `${hint}keep its program in the foreground, or run it as a Job`;
-    return { ...found, id: 'ContainerExits', summary, ...changeTemplate(pod, walk, next) };
+    return { ...found, ...rated('ContainerExits'), summary, ...changeTemplate(pod, walk, next) };
   }
   if (isAboutToRestart(pod, status, walk.facts.now))
-    return { ...found, id: 'Restarted', level: 'waiting', summary: `${title} restarts after ${exitText(run)}` };
+    return { ...found, ...rated('Restarted/soon'), summary: `${title} restarts after ${exitText(run)}` };
   const warnings = ['ImageArchitectureMismatch', 'ArgumentListTooLong'].map(
     (reason) => eventOf(subject, walk, reason, /^/)?.message ?? '',
   );
   const isFinal = pod.spec.restartPolicy === 'Never' || pod.status?.phase === 'Failed';
   const crash: Cause = {
     ...found,
-    id: run.exitCode === 127 ? 'CommandNotFound' : isFinal ? 'ContainerFailed' : 'CrashLoop',
+    ...rated(run.exitCode === 127 ? 'CommandNotFound' : isFinal ? 'ContainerFailed' : 'CrashLoop'),
     summary: `${title} ${isFinal ? 'failed' : 'keeps crashing'} with ${exitText(run)}`,
     evidence: [...found.evidence, ...warnings],
     ...(log?.length === 0
@@ -68,8 +68,7 @@ export const restartedLately: Check<Subject> = (subject, walk) => {
   const run = lastState?.terminated;
   if (!run?.finishedAt || state?.running === undefined || since(run.finishedAt, facts) > stableMs) return undefined;
   const restarted: Cause = {
-    id: 'Restarted',
-    level: 'will-break',
+    ...rated('Restarted'),
     summary: `${subject.title} runs again after ${run.reason === 'OOMKilled' ? 'it ran out of memory' : exitText(run)}`,
     evidence: [`${restarts(subject).join()}, last ${age(run.finishedAt, facts)} ago`],
     next: 'read the log of its previous run',
@@ -80,7 +79,7 @@ export const restartedLately: Check<Subject> = (subject, walk) => {
   const found = withLimit(explained, limitAtEnd(subject, run), subject, walk);
   // One restart is no warning, unless its cause is known to be still there.
   const isLone = found === restarted && subject.status.restartCount === 1 && run.reason !== 'OOMKilled';
-  return isLone ? { ...found, level: 'note' } : found;
+  return isLone ? { ...found, ...rated('Restarted/onceWithoutCause') } : found;
 };
 
 /** Errors that show that a program lacks something. The word "error" alone is as often about a client. */
@@ -94,7 +93,7 @@ export const logsErrors: Check<Subject> = (subject, walk) => {
   const { pod, spec, status, title } = subject;
   const { facts } = walk;
   if (!facts.thorough || !status.ready || !status.state?.running) return undefined;
-  const bare: Cause = { level: 'will-break', id: 'LoggedError', summary: `${title} is ready, but logs an error` };
+  const bare: Cause = { ...rated('LoggedError'), summary: `${title} is ready, but logs an error` };
   const found = explainRunning(bare, subject, walk);
   if (found !== bare) return found;
   const line = repeatedLines(pod, spec, facts).find(

@@ -1,6 +1,7 @@
 import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
+import { rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { inOtherNamespaces } from '../near-miss.ts';
@@ -26,7 +27,7 @@ export const imagePull: Check<Subject> = (subject, walk) => {
   const absent = absentPullSecrets(pod, walk.facts);
   const strays = absent.flatMap((name) => inOtherNamespaces(walk.facts, resources.secrets, name));
   const evidence = [error, secrets?.message ?? '', ...strays];
-  const found = { id: 'ImagePull', level: 'down', evidence } as const;
+  const found = { ...rated('ImagePull'), evidence };
   const diagnosis = diagnosisOf(pod, 'StartFailed', spec.name);
   const summary = `${title} cannot get its image ${spec.image}`;
   const next = `${unexplained}: name an image that it can pull, or load it with balsactl image import`;

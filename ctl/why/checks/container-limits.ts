@@ -1,7 +1,7 @@
 // The limits that the kubelet has seen a container hit: memory, processes, space and open files.
 import { diagnosisOf, type ReportedDiagnosis } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 import { failedRun, restarts, type Subject } from './container-subject.ts';
 import { remedyStep } from './diagnosis.ts';
@@ -25,7 +25,7 @@ export const outOfMemory: Check<Subject> = (subject, walk) => {
   const { pod, spec, title } = subject;
   const run = failedRun(subject, walk);
   const hit = limitAtEnd(subject, run);
-  const found = { id: 'OOMKilled', level: 'down', evidence: restarts(subject) } as const;
+  const found = { ...rated('OOMKilled'), evidence: restarts(subject) };
   const killed = `${title} was killed for lack of memory (OOMKilled)`;
   if (hit && isOfMemory(hit) && hit.reason !== 'MemoryLimitReached') {
     const failure = run?.reason === 'OOMKilled' ? killed : `${title} has no memory left to run in`;
@@ -64,8 +64,7 @@ export const atLimit: Check<Subject> = (subject, walk) => {
   if (limit === undefined) return undefined;
   const state = isOfMemory(limit) ? 'runs on after one of its processes was killed for lack of memory:' : 'runs, but';
   return {
-    level: 'will-break',
-    id: 'LimitReached',
+    ...rated('LimitReached'),
     summary: `${subject.title} ${state} ${limit.finding}`,
     isExplained: true,
     ...remedyStep(limit, subject.pod, walk),

@@ -8,9 +8,9 @@ import {
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
-import { isWarmingUp } from '../../../daemon/health/rules/progress.ts';
+import { allowanceMs, isUnproven, isWarmingUp, probeGraceMs } from '../../../daemon/health/rules/progress.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import type { Cause, CauseId, Step } from '../explanation.ts';
+import { asAwaited, type Case, type Cause, rated, type Step } from '../explanation.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { explainRunning } from '../output/index.ts';
 import type { Check, Walk } from '../walk.ts';
@@ -20,7 +20,6 @@ import { eventOf, failedRun, logsCommand, restarts, type Subject } from './conta
 import { diagnosisText, fieldText } from './diagnosis.ts';
 import { changeTemplate, topOwner } from './pod-owner.ts';
 import {
-  allowanceMs,
   declaredPorts,
   handlerText,
   otherPaths,
@@ -31,7 +30,7 @@ import {
   probeFields,
 } from './probe-spec.ts';
 
-const probes: Readonly<Record<ProbeField, { readonly id: CauseId; readonly kind: string }>> = {
+const probes: Readonly<Record<ProbeField, { readonly id: Case; readonly kind: string }>> = {
   startupProbe: { id: 'StartupProbe', kind: 'startup' },
   livenessProbe: { id: 'LivenessProbe', kind: 'liveness' },
   readinessProbe: { id: 'ReadinessProbe', kind: 'readiness' },
@@ -137,13 +136,10 @@ function killerOf(subject: Subject, walk: Walk, run: ContainerStateTerminated): 
   return field && [field];
 }
 
-/** A run that follows a kill has to get further than the killed one before the container counts as recovered. */
 function killedRun(subject: Subject, walk: Walk): ContainerStateTerminated | undefined {
   const { state, lastState, started, ready } = subject.status;
   const run = lastState?.terminated;
-  const lasted = Date.parse(run?.finishedAt ?? '') - Date.parse(run?.startedAt ?? '');
-  const isUnproven = since(state?.running?.startedAt, walk.facts) < Math.max(startedAfterMs, 1.5 * lasted);
-  const isSuspect = started === false || (isUnproven && !ready);
+  const isSuspect = started === false || (isUnproven(subject.status, walk.facts.now) && !ready);
   return failedRun(subject, walk) ?? (state?.running && isSuspect ? run : undefined);
 }
 
@@ -160,8 +156,7 @@ export const killedByProbe: Check<Subject> = (subject, walk) => {
     probe &&
     `the probe allows ${humanDuration(allowanceMs(probe))} by its initialDelaySeconds, periodSeconds and failureThreshold`;
   const killed: Cause = {
-    id,
-    level: 'down',
+    ...rated(id),
     summary: `${subject.title} is killed because its ${kind} probe fails${probeText(subject, field, diagnosis)}`,
     evidence: [
       ...lastOutput(subject, walk, field),
@@ -184,8 +179,7 @@ function waitsTooLong(subject: Subject, walk: Walk, field: ProbeField): Cause | 
   if (key === undefined || (key === 'periodSeconds' ? ageMs < firstTryMs + startedAfterMs : ageMs > firstTryMs))
     return undefined;
   return {
-    id: probes[field].id,
-    level: 'down',
+    ...rated(probes[field].id),
     summary: `${title} is not ready because its ${probes[field].kind} probe waits ${humanDuration(seconds * 1000)} (${fieldText(`${field}.${key}`, pod, spec)})`,
     evidence: lastOutput(subject, walk, field),
     ...changeTemplate(pod, walk, `lower ${field}.${key}, which is in seconds and not in milliseconds`),
@@ -200,7 +194,7 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const output = lastOutput(subject, walk, field);
   if (spec[field] === undefined && output.length === 0) return undefined;
   if (field === 'readinessProbe' && isAtWork(subject.pod))
-    return { id: 'ReadinessProbe', level: 'note', summary: `${title} runs, but is not ready`, evidence: output };
+    return { ...rated('ReadinessProbe/ofJob'), summary: `${title} runs, but is not ready`, evidence: output };
   const overlong = waitsTooLong(subject, walk, field);
   if (overlong !== undefined) return overlong;
   const { id, kind } = probes[field];
@@ -208,15 +202,12 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const probe = probeText(subject, field, diagnosis);
   const { evidence, isDecisive } = doubts(subject, walk, field, diagnosis);
   const hasOtherPort = diagnosis?.reason === 'ConnectionRefused' && meantPort(subject, walk, field) !== undefined;
-  const delayMs = (spec[field]?.initialDelaySeconds ?? 0) * 1000;
-  const waitMs = Math.max(startedAfterMs, Math.min(allowanceMs(spec[field] ?? {}), delayMs + stableMs));
-  if (!isDecisive && !hasOtherPort && since(running.startedAt, walk.facts) < waitMs) {
+  if (!isDecisive && !hasOtherPort && since(running.startedAt, walk.facts) < probeGraceMs(spec[field])) {
     const summary = `${title} ${field === 'readinessProbe' ? 'has just started and ' : ''}has not passed its ${kind} probe yet${probe}`;
-    return { id, level: 'waiting', summary, evidence: [...output, ...evidence] };
+    return asAwaited({ ...rated(id), summary, evidence: [...output, ...evidence] });
   }
   const unready: Cause = {
-    id,
-    level: 'down',
+    ...rated(id),
     summary: diagnosis
       ? `${title} gets no traffic because it fails its ${kind} probe${probe}`
       : `${title} fails its ${kind} probe${probe}, so it gets no traffic`,
@@ -228,7 +219,7 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const { pod } = subject;
   if (explained !== unready || evidence.length > 0 || !isWarmingUp(pod, topOwner(pod, walk.facts), walk.facts.now))
     return explained;
-  return { ...unready, level: 'waiting', summary: `${title} has not passed its ${kind} probe yet${probe}` };
+  return asAwaited({ ...unready, summary: `${title} has not passed its ${kind} probe yet${probe}` });
 };
 
 /** A probe that cannot be carried out neither fails nor succeeds, so a liveness probe then guards nothing. */
@@ -236,8 +227,7 @@ export const idleProbe: Check<Subject> = (subject, walk) => {
   const diagnosis = subject.status.state?.running && failureOf(subject, 'livenessProbe');
   if (!diagnosis || !lastingReasons.includes(diagnosis.reason)) return undefined;
   return {
-    level: 'will-break',
-    id: 'LivenessProbe',
+    ...rated('LivenessProbe/idle'),
     summary: `${subject.title} has a liveness probe that cannot work${probeText(subject, 'livenessProbe', diagnosis)}`,
     ...stepFor(subject, walk, 'livenessProbe', diagnosis),
   };

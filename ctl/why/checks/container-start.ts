@@ -1,4 +1,5 @@
 import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
+import { rated } from '../explanation.ts';
 import type { Check } from '../walk.ts';
 import { limitAtEnd, outOfMemory, withLimit } from './container-limits.ts';
 import { failedRun, restarts, type Subject } from './container-subject.ts';
@@ -19,8 +20,7 @@ export const cannotStart: Check<Subject> = (subject, walk) => {
   const limit = diagnosis === undefined && wasRefused ? limitAtEnd(subject, run) : undefined;
   if (limit !== undefined) {
     const refused = {
-      id: 'CannotStart',
-      level: 'down',
+      ...rated('CannotStart'),
       summary: `${title} cannot start`,
       evidence: [refusal?.message ?? ''],
     } as const;
@@ -29,13 +29,12 @@ export const cannotStart: Check<Subject> = (subject, walk) => {
   if (diagnosis === undefined) {
     const summary = `${title} cannot start, for a reason that is not known`;
     const next = `${unexplained}: compare it with the container's command, mounts, securityContext and limits`;
-    const found = { id: 'CannotStart', level: 'down', summary, evidence: [refusal?.message ?? ''] } as const;
+    const found = { ...rated('CannotStart'), summary, evidence: [refusal?.message ?? ''] };
     return refusal && { ...found, ...changeTemplate(pod, walk, next) };
   }
   const log = refusal ? undefined : walk.facts.logTail(pod, spec.name, !terminated, { tailLines: shownLines });
   return {
-    id: causeOf(diagnosis) ?? 'CannotStart',
-    level: 'down',
+    ...rated(causeOf(diagnosis) ?? 'CannotStart'),
     summary: `${title} cannot start ${diagnosisText(diagnosis, pod, spec)}`,
     evidence: refusal
       ? [refusal.message ?? '']

@@ -1,4 +1,3 @@
-import { stableMs, startedAfterMs } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type {
   Container,
   ContainerStateTerminated,
@@ -6,9 +5,10 @@ import type {
   Event,
   Pod,
 } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { isLooping } from '../../../daemon/health/rules/progress.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import type { Walk } from '../walk.ts';
-import { commandFor, count, since } from '../words.ts';
+import { commandFor, count } from '../words.ts';
 
 export interface Subject {
   readonly pod: Pod;
@@ -19,9 +19,6 @@ export interface Subject {
   /** The container is restarted even after exit code 0. */
   readonly runsForever: boolean;
 }
-
-const durationOf = ({ startedAt, finishedAt }: ContainerStateTerminated): number =>
-  Date.parse(finishedAt ?? '') - Date.parse(startedAt ?? '') || 0;
 
 const keepsCrashing = (pod: Pod, name: string, now: number): boolean =>
   recurringCrashesOf(pod, now).some(({ container }) => container === name);
@@ -35,10 +32,7 @@ export function failedRun(
   const run = terminated ?? status.lastState?.terminated;
   if (run === undefined || (run.exitCode === 0 && !runsForever && run.reason !== 'OOMKilled')) return undefined;
   if (running === undefined || keepsCrashing(pod, status.name, facts.now)) return run;
-  const lasted = durationOf(run);
-  // The kubelet counts the crashes of a container that was ready for a while, and `keepsCrashing` has its verdict.
-  const isLooping = status.restartCount >= 2 && lasted < (status.ready ? startedAfterMs : stableMs);
-  return isLooping && since(running.startedAt, facts) < Math.max(startedAfterMs, 1.5 * lasted) ? run : undefined;
+  return isLooping(status, facts.now) ? run : undefined;
 }
 
 export const eventOf = ({ pod, spec }: Subject, { facts }: Walk, reason: string, text: RegExp): Event | undefined =>

@@ -6,13 +6,13 @@ import {
 } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import type { CauseId, Step } from '../explanation.ts';
+import type { Case, Step } from '../explanation.ts';
 import type { Walk } from '../walk.ts';
 import { changeTemplate } from './pod-owner.ts';
 
 const maxValueLength = 80;
 
-const causes: Readonly<Partial<Record<DiagnosisReason, CauseId>>> = {
+const causes: Readonly<Partial<Record<DiagnosisReason, Case>>> = {
   CommandNotFound: 'CommandNotFound',
   RunsAsRoot: 'RunAsNonRoot',
   MemoryLimitTooLow: 'OOMKilled',
@@ -35,7 +35,7 @@ const ofTheNode: readonly DiagnosisReason[] = [
 const isOutsidePod = ({ reason, field }: Diagnosis): boolean =>
   ofTheNode.includes(reason) || (reason === 'VolumeFull' && !field.endsWith('.emptyDir'));
 
-export const causeOf = ({ reason }: Diagnosis): CauseId | undefined => own(causes, reason);
+export const causeOf = ({ reason }: Diagnosis): Case | undefined => own(causes, reason);
 
 /** The wording for when the node has sent no diagnosis. */
 export const unexplained = 'the node reports no more than this message';

@@ -2,7 +2,7 @@
 import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { keepsBeingEvicted } from '../../../daemon/health/rules/evictions.ts';
-import type { TracedCause } from '../explanation.ts';
+import { asPast, type TracedCause } from '../explanation.ts';
 import type { Walk } from '../walk.ts';
 import { followPods } from './pod.ts';
 import { openWarnings } from './warning-events.ts';
@@ -29,6 +29,5 @@ export function followEndedPods(
   const goesOn = keepsBeingEvicted(owned, wanted, facts.now) || (ready < wanted && areRejectedAgain(ended, owned));
   const telling = ended.filter((pod) => goesOn || ready < wanted || openWarnings(pod, facts).length > 0);
   const isOver = ready >= wanted && ended.length === 1;
-  const level = isOver ? 'note' : 'will-break';
-  return followPods(telling, walk).map((cause) => (goesOn ? cause : { ...cause, level }));
+  return followPods(telling, walk).map((cause) => (goesOn ? cause : asPast(cause, isOver)));
 }

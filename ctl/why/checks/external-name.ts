@@ -3,7 +3,7 @@ import { podCidrsOf } from '../../../daemon/apimachinery/node-addresses.ts';
 import type { Service } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { cidrsContain } from '../../../daemon/lib/ip.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { createCommand, inTurn, patchCommand } from '../remedies.ts';
 import type { Check } from '../walk.ts';
@@ -18,8 +18,7 @@ const isInCluster = (address: string, facts: Facts): boolean =>
 
 function isAddress(service: Service, address: string, facts: Facts): Cause {
   const found = {
-    id: 'ExternalName',
-    level: 'down',
+    ...rated('ExternalName'),
     summary: `its externalName ${address} is an address, which DNS takes for a name, so pods cannot resolve it`,
   } as const;
   // The role edit may not write endpoints, because the Ingress proxy passes NetworkPolicies on its way to them.
@@ -54,7 +53,7 @@ export const checkExternalName: Check<Service> = (service, { facts, follow }) =>
   const isFull = domain.join('.') === 'cluster.local';
   const meant = svc === 'svc' ? facts.get(services, namespace, name, { quiet: !isFull, optional: true }) : undefined;
   if (meant && domain.length > 0) return follow(meant);
-  const found = { id: 'ExternalName', level: 'down' } as const;
+  const found = rated('ExternalName');
   if (meant && meant.metadata.uid !== service.metadata.uid)
     return {
       ...found,
@@ -74,8 +73,7 @@ export const checkExternalName: Check<Service> = (service, { facts, follow }) =>
       : undefined;
   if (addressesOfName(target, facts)?.length !== 0) return undefined;
   return {
-    level: 'will-break',
-    id: 'NameNotResolved',
+    ...rated('NameNotResolved'),
     summary: `its externalName ${target} does not resolve on this machine`,
     next: `unless the nodes use other name servers, create that DNS record or ${step.next}`,
   };

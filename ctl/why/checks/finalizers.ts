@@ -2,10 +2,9 @@ import { isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { PersistentVolume } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
-import { graceMs, levelAfter } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
-import { type Cause, isFault } from '../explanation.ts';
+import { type Cause, isFault, rated } from '../explanation.ts';
 import { patchCommand } from '../remedies.ts';
 import { type Check, type Found, findingsOf, type Walk } from '../walk.ts';
 import { age, commandFor, shortName, since, some } from '../words.ts';
@@ -20,8 +19,7 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
     const haveEnded = leaving === false && users?.every(isPodTerminal);
     const names = users?.length ? some(users.map(shortName)) : 'a pod';
     return {
-      id: 'Finalizer',
-      level: leaving === false ? 'down' : 'waiting',
+      ...rated(leaving === false ? 'Finalizer/inUse' : 'Finalizer/awaitsOthers'),
       summary: `the finalizer kubernetes.io/pvc-protection blocks its deletion while ${names} uses it`,
       next: `${haveEnded ? 'a pod that has ended still counts, so delete it' : 'stop what uses the claim'}; the deletion then goes on, and may delete the volume's data`,
     };
@@ -30,16 +28,14 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
     const { spec, status } = volume as PersistentVolume;
     const claim = { metadata: { namespace: spec?.claimRef?.namespace } };
     return {
-      id: 'Finalizer',
-      level: status?.phase === 'Bound' ? 'down' : 'waiting',
+      ...rated(status?.phase === 'Bound' ? 'Finalizer/inUse' : 'Finalizer/awaitsOthers'),
       summary: `the finalizer kubernetes.io/pv-protection blocks its deletion while claim ${spec?.claimRef?.name} is bound to it`,
       next: 'delete the claim first, if its data is no longer needed',
       command: commandFor(claim, 'balsactl describe', `pvc/${spec?.claimRef?.name}`),
     };
   },
   orphan: (owner, { facts }) => ({
-    id: 'Finalizer',
-    level: levelAfter(since(owner.metadata?.deletionTimestamp, facts), graceMs.finalizing),
+    ...rated('Finalizer', since(owner.metadata?.deletionTimestamp, facts)),
     summary: 'the finalizer orphan blocks its deletion until the objects that it owns are released',
     next: 'keep the finalizer: without it they are deleted too, with any claims. Check that the garbage collector runs',
     command: 'balsactl status',
@@ -51,7 +47,7 @@ const knownFinalizers: Readonly<Record<string, Check<KubernetesObject>>> = {
       .flatMap(follow)
       .filter(isFault);
     const summary = 'the finalizer foregroundDeletion blocks its deletion until the objects that it owns are gone';
-    return held.length > 0 ? held : { id: 'Finalizer', level: 'waiting', summary };
+    return held.length > 0 ? held : { ...rated('Finalizer/awaitsOthers'), summary };
   },
 };
 
@@ -61,8 +57,7 @@ function foreignFinalizer(object: KubernetesObject, finalizer: string, index: nu
   const manager = managedFields.find(({ fieldsV1 }) => JSON.stringify(fieldsV1 ?? {}).includes(entry))?.manager;
   const path = `/metadata/finalizers/${index}`;
   return {
-    id: 'Finalizer',
-    level: levelAfter(since(deletionTimestamp, facts), graceMs.finalizing),
+    ...rated('Finalizer', since(deletionTimestamp, facts)),
     summary: `the finalizer ${finalizer} blocks its deletion`,
     evidence: [`deleted ${age(deletionTimestamp, facts)} ago${manager ? `; the finalizer was set by ${manager}` : ''}`],
     next: "check the finalizer's controller. Only if that is gone for good, remove the finalizer, which skips its clean-up",

@@ -14,7 +14,7 @@ import {
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import { socketName } from '../../../daemon/haproxy/encoding.ts';
 import type { ServingNode } from '../../../daemon/haproxy/serving-nodes.ts';
-import { type Cause, isFault, isMild } from '../explanation.ts';
+import { type Cause, isFault, isMild, rated } from '../explanation.ts';
 import { customResource, type Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import { allOf, type Check, findingsOf, ifSound, type Walk } from '../walk.ts';
@@ -54,11 +54,9 @@ function checkParent(
   if (parent === null) {
     const summary = `its ${kind} ${namespace}/${name} does not exist${didYouMean(name, namesOf(facts, resource, namespace))}`;
     const next = `correct ${child.kind === 'ListenerSet' ? 'parentRef' : 'parentRefs'}, or create the ${kind}`;
-    return [
-      { id: 'MissingGateway', level: 'down', missing: { kind, name }, summary, next, command: editCommand(child) },
-    ];
+    return [{ ...rated('MissingGateway'), missing: { kind, name }, summary, next, command: editCommand(child) }];
   }
-  const unseen = { id: 'Condition', level: 'waiting', summary: `${kind} ${name} has not accepted it yet` } as const;
+  const unseen = { ...rated('Condition/pending'), summary: `${kind} ${name} has not accepted it yet` };
   return [...(parent ? follow(parent) : []), ...(isSeen ? [] : [unseen])];
 }
 
@@ -133,8 +131,7 @@ export const checkGateway: Check<Gateway> = (gateway, { facts }) => {
   const name = gateway.spec?.gatewayClassName ?? '';
   if (facts.get(gatewayClasses, undefined, name) === null)
     return {
-      id: 'MissingGateway',
-      level: 'down',
+      ...rated('MissingGateway'),
       missing: { kind: 'GatewayClass', name },
       summary: `nothing serves it: GatewayClass ${name} does not exist${didYouMean(name, namesOf(facts, gatewayClasses))}`,
       next: 'name a class that exists',
@@ -174,7 +171,7 @@ export const checkListenerSet: Check<ListenerSet> = (set, walk) => [
 export const checkBackendTlsPolicy: Check<BackendTlsPolicy> = (policy) => {
   const ancestors = entriesOf(policy.status?.ancestors);
   if (ancestors.length === 0)
-    return { id: 'Condition', level: 'waiting', summary: 'no Gateway has a route to its targets yet' };
+    return { ...rated('Condition/pending'), summary: 'no Gateway has a route to its targets yet' };
   return ancestors.flatMap(({ ancestorRef, conditions }) =>
     failing(policy, conditions, `at Gateway ${ancestorRef?.name}, `).slice(0, 1),
   );

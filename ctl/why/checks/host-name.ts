@@ -1,5 +1,5 @@
 import { resolveName } from '../active/resolve.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { some } from '../words.ts';
 
@@ -18,14 +18,12 @@ export function checkHostName(host: string | undefined, addresses: readonly stri
   const next = `point a DNS record for ${host}, or a line of /etc/hosts, at ${addresses[0]}`;
   if (found.length === 0)
     return {
-      level: 'will-break',
-      id: 'NameNotResolved',
+      ...rated('NameNotResolved'),
       summary: `its host ${host} does not resolve on this machine`,
       next,
     };
   return {
-    level: 'will-break',
-    id: 'NameNotResolved',
+    ...rated('NameNotResolved'),
     summary: `its host ${host} resolves to ${some(found)}, but it is served at ${some(addresses)}`,
     next: `unless a load balancer or a router there forwards to the cluster, ${next}`,
   };

@@ -17,7 +17,7 @@ import { ingressRouting } from '../../../daemon/ingress/routing.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { stepForReason } from '../advice.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check, Walk } from '../walk.ts';
 import { lastEdited } from '../words.ts';
@@ -123,10 +123,9 @@ export const checkProblems: Check<Ingress> = (ingress, walk) => {
   });
   return [...(present ?? []), ...reported].map(
     ({ reason = '', message = '' }): Cause => ({
-      id: 'RouteRejected',
       ...(Object.hasOwn(warnings, reason)
-        ? { level: 'down', summary: `the proxy does not serve all of it (${reason})` }
-        : { level: 'will-break', summary: `the proxy may not route it as you intend (${reason})` }),
+        ? { ...rated('RouteRejected'), summary: `the proxy does not serve all of it (${reason})` }
+        : { ...rated('RouteRejected/servedAnyway'), summary: `the proxy may not route it as you intend (${reason})` }),
       evidence: [message],
       ...stepForReason(ingress, reason),
     }),

@@ -12,7 +12,7 @@ import { ingressclasses, secrets } from '../../../daemon/apimachinery/types/reso
 import { readTlsSecret } from '../../../daemon/haproxy/certificates.ts';
 import { traefikRouter } from '../../../daemon/ingress/traefik-router.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { patchCommand } from '../remedies.ts';
 import { allOf, type Check, ifSound } from '../walk.ts';
@@ -33,8 +33,7 @@ const withoutClass: Check<Ingress> = (ingress, { facts }) => {
   const likely =
     classes.length === 1 ? classes[0] : !didYouMean(name ?? '', classes) && classes.find((one) => one === className);
   return {
-    id: 'IngressClass',
-    level: 'down',
+    ...rated('IngressClass'),
     missing: { kind: 'IngressClass', name: name ?? '' },
     summary: `nothing serves it: ${name ? `IngressClass ${name} does not exist${didYouMean(name, classes)}` : 'it has no IngressClass'}`,
     evidence: classes.length > 0 ? [`the cluster has: ${some(classes, 8)}`] : [],
@@ -90,8 +89,7 @@ const certificates: Check<Ingress> = (ingress, { facts }) =>
       next: `${secret ? 'replace' : 'create'} it with a valid certificate and its key, as in ${create}${secret ? ' --dry-run=client -o yaml | kubectl apply -f -' : ''}`,
     };
     return {
-      id: 'TLSSecret',
-      level: 'down',
+      ...rated('TLSSecret'),
       missing: secret ? undefined : { kind: 'Secret', name: secretName },
       summary: `its TLS Secret ${secretName} ${flaw}`,
       evidence: [
@@ -118,8 +116,7 @@ const tlsHosts: Check<Ingress> = (ingress, { facts }) => {
       if (near === undefined || hasCertificate(near)) return [];
       const summary = `spec.tls has ${host} in its hosts, but spec.rules has the host ${near}`;
       return {
-        id: 'Implausible',
-        level: 'down',
+        ...rated('Implausible'),
         summary,
         next: 'correct one of them',
         command: editCommand(ingress),
@@ -131,8 +128,7 @@ const tlsHosts: Check<Ingress> = (ingress, { facts }) => {
 const withoutAddress: Check<Ingress> = (ingress) =>
   addressesOf(ingress).length === 0
     ? {
-        id: 'IngressClass',
-        level: 'will-break',
+        ...rated('IngressClass/withoutAddress'),
         summary: `the controller of class ${classNameOf(ingress) ?? '(none)'} has published no address for it`,
         next: 'if it does not answer, check that this controller runs',
       }

@@ -1,7 +1,6 @@
 import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { levelAfter, startingMs } from '../../../daemon/health/rules/progress.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import { explainRunning } from '../output/index.ts';
 import { withoutSecretValues } from '../secret-values.ts';
 import { hostsIn } from '../settings/hosts.ts';
@@ -9,9 +8,6 @@ import { isComplaint } from '../settings/log-errors.ts';
 import { settingsOf } from '../settings/settings.ts';
 import type { Check } from '../walk.ts';
 import { age, commandFor, since, some } from '../words.ts';
-
-/** The shorter limit for an init container that waits for a host, and logs only errors. */
-const waitingMs = 30_000;
 
 /** An init container that runs. What it waits for is followed in dependencies.ts. */
 export const checkRunningInit: Check<Pod> = (pod, walk) => {
@@ -33,8 +29,7 @@ export const checkRunningInit: Check<Pod> = (pod, walk) => {
   const isWaiting =
     log !== undefined && names !== '' && (log.length > 2 ? new Set(log).size <= 2 || log.every(isComplaint) : loops);
   const finding: Cause = {
-    id: 'Starting',
-    level: levelAfter(since(startedAt, facts), isWaiting ? waitingMs : startingMs),
+    ...rated(isWaiting ? 'Starting/awaitsHost' : 'Starting/pending', since(startedAt, facts)),
     summary: `init container ${spec.name} has not finished${names && `: it waits for ${names}`}`,
     evidence: [`running for ${age(startedAt, facts)}`, ...[...new Set(log)].map((line) => `  ${line}`)],
     next: `${names ? `make ${names} answer this pod; its own containers start only afterwards` : 'it must exit before the other containers start; if it is meant to keep running, give it restartPolicy: Always'}. Its log shows how far it is`,

@@ -8,7 +8,7 @@ import { isAboutToRetry } from '../../../daemon/health/rules/progress.ts';
 import { failureOf, isComplete, isParked } from '../../../daemon/health/rules/workloads.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { asWarning, isFault, isRemark, isTrouble, type TracedCause } from '../explanation.ts';
+import { asAwaited, asWarning, isRemark, isTrouble, rated, type TracedCause } from '../explanation.ts';
 import { createCommand, patchCommand } from '../remedies.ts';
 import { hideSecretValues } from '../secret-values.ts';
 import { allOf, type Check, firstOf, type Walk } from '../walk.ts';
@@ -31,8 +31,7 @@ function lastFailedAttempt(job: Job, walk: Walk): readonly TracedCause[] {
 const suspended: Check<Job | CronJob> = (object) =>
   object.spec?.suspend
     ? {
-        id: 'Suspended',
-        level: 'note',
+        ...rated('Suspended'),
         summary: `it is suspended, and starts no ${object.kind === 'Job' ? 'pods' : 'Jobs'}`,
         next: 'if that is not intended, resume it',
         command: patchCommand(object, { spec: { suspend: false } }),
@@ -54,8 +53,7 @@ const failed: Check<Job> = (job, walk) => {
   return [
     ...attempt,
     {
-      id: 'JobFailed',
-      level: 'down',
+      ...rated('JobFailed'),
       summary: known?.(job) ?? `it failed: ${failure.reason}`,
       evidence: known ? log : [failure.message ?? '', ...log],
       next: 'a failed Job does not run again: once the cause is fixed, delete it and create it again',
@@ -68,8 +66,7 @@ const running: Check<Job> = (job, walk) => {
   if (active === undefined) return undefined;
   if (active.length > 0)
     return [...followPods(active, walk), ...lastFailedAttempt(job, walk).filter(isTrouble).map(asWarning)];
-  if (isAboutToRetry(ownedPods(job, walk) ?? [], walk.facts.now))
-    return lastFailedAttempt(job, walk).map((cause) => (isFault(cause) ? { ...cause, level: 'waiting' } : cause));
+  if (isAboutToRetry(ownedPods(job, walk) ?? [], walk.facts.now)) return lastFailedAttempt(job, walk).map(asAwaited);
   return firstOf<Job>(checkLastCreate, lastFailedAttempt)(job, walk);
 };
 

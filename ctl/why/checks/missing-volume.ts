@@ -10,7 +10,7 @@ import {
   fillsNewVolume,
 } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { checkReplication } from '../../losses/volume-findings.ts';
-import { isMild, type TracedCause } from '../explanation.ts';
+import { isMild, rated, type TracedCause } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 
 /** A new volume's operation never fails for good, so what it waits for is a fault. */
@@ -21,8 +21,7 @@ export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
   const from = awaitedDirectoryOf(blocking);
   if (from !== undefined)
     return {
-      id: 'VolumeOperation',
-      level: 'down',
+      ...rated('VolumeOperation/stuck'),
       summary: `the volume waits for the files of the old node ${from.node}`,
       evidence: [`they are in ${from.path}`, waitingFor ?? []].flat(),
       next: `stop the old pods on ${from.node}, and copy the files from there as root`,
@@ -30,8 +29,7 @@ export const checkHeldVolume: Check<PersistentVolume> = (volume) => {
     };
   const isStuck = waitingFor !== undefined && (fillsNewVolume(blocking) || blocking.step === 'Undo');
   return {
-    id: 'VolumeOperation',
-    level: isStuck ? 'down' : 'waiting',
+    ...rated(isStuck ? 'VolumeOperation/stuck' : 'VolumeOperation'),
     summary: `the volume ${describeOperation(blocking)}, and its pods start on node ${target.node} afterwards`,
     evidence: waitingFor === undefined ? [] : [waitingFor],
     ...(isStuck && { next: 'fix the error above, and the operation continues', command: 'balsactl volume list' }),

@@ -2,7 +2,7 @@
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Walk } from '../walk.ts';
 import { shortName, some } from '../words.ts';
@@ -54,6 +54,6 @@ export function checkBuilds(workload: KubernetesObject, pods: readonly Pod[], wa
     );
     const summary = `its pods run ${byDigest.size} different builds of the image ${image} in container ${container}`;
     const next = 'give each build a tag of its own, or name the image by its digest';
-    return [{ level: 'will-break', id: 'MixedBuilds', summary, evidence, ...changeTemplate(workload, walk, next) }];
+    return [{ ...rated('MixedBuilds'), summary, evidence, ...changeTemplate(workload, walk, next) }];
   });
 }

@@ -2,8 +2,7 @@ import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Namespace } from '../../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
-import { graceMs } from '../../../daemon/health/rules/progress.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, isFault, rated } from '../explanation.ts';
 import { customResource, type Facts } from '../facts.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
@@ -64,8 +63,7 @@ const deletionFailures: Check<Namespace> = (namespace) =>
   trueConditions(namespace)
     .filter(({ type }) => type.endsWith('Failure'))
     .map(({ type, message = '' }) => ({
-      id: 'Terminating',
-      level: 'down',
+      ...rated('Terminating/stuck'),
       summary: `its content cannot be deleted (${type})`,
       evidence: [message],
       next: 'delete one of the remaining objects yourself to see what refuses; most often it is a webhook whose server is gone',
@@ -79,24 +77,22 @@ const deletionFailures: Check<Namespace> = (namespace) =>
 const reported: Check<Namespace> = (namespace, { facts }): Cause => {
   const conditions = trueConditions(namespace);
   const evidence = conditions.map(({ message = '' }) => message);
-  const isLate = since(namespace.metadata.deletionTimestamp, facts) > graceMs.finalizing;
-  if (isLate && conditions.some(({ type }) => type === 'NamespaceFinalizersRemaining'))
+  const blocked = rated('Finalizer', since(namespace.metadata.deletionTimestamp, facts));
+  if (isFault(blocked) && conditions.some(({ type }) => type === 'NamespaceFinalizersRemaining'))
     return {
-      id: 'Finalizer',
-      level: 'down',
+      ...blocked,
       summary: 'finalizers of its content block its deletion',
       evidence,
       next: 'start the controllers of these finalizers, or ask again as a user who may list that content',
     };
   const finalizers = namespace.spec?.finalizers ?? [];
-  if (isLate && finalizers.length > 0 && !finalizers.includes('kubernetes'))
+  if (isFault(blocked) && finalizers.length > 0 && !finalizers.includes('kubernetes'))
     return {
-      id: 'Finalizer',
-      level: 'down',
+      ...blocked,
       summary: `the finalizer ${finalizers.join(', ')} in its spec blocks its deletion`,
       next: "check the finalizer's controller; it is removed through the namespace's finalize subresource",
     };
-  return { id: 'Terminating', level: 'waiting', summary: 'its content is being deleted', evidence };
+  return { ...rated('Terminating'), summary: 'its content is being deleted', evidence };
 };
 
 const checkTerminating = firstOf(allOf<Namespace>(deletionFailures, remainingContent, checkFinalizers), reported);

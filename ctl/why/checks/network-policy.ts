@@ -17,7 +17,7 @@ import {
   type PolicyRule,
   policyRules,
 } from '../../../daemon/network/policy/policy-rules.ts';
-import type { Cause } from '../explanation.ts';
+import { type Case, type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check, Walk } from '../walk.ts';
 import { editCommand, labelText, shortName, some } from '../words.ts';
@@ -133,18 +133,17 @@ function labelsAgainst({ direction, policies }: Isolation, peer: Pod): string[] 
   ];
 }
 
-function finding(level: Cause['level'], isolation: Isolation, effect: string, peer?: Pod): Cause {
+function finding(key: Case, isolation: Isolation, effect: string, peer?: Pod): Cause {
   const { direction, policies } = isolation;
   return {
-    id: 'NetworkPolicy',
-    level,
+    ...rated(key),
     summary: `NetworkPolicy ${some(policies.map(({ metadata }) => metadata.name))} ${effect}`,
     evidence: [
       ...allowances(isolation),
-      ...(level === 'down' ? isolation.near() : []),
+      ...(key === 'NetworkPolicy' ? isolation.near() : []),
       ...(peer ? labelsAgainst(isolation, peer) : []),
     ],
-    ...(level === 'down'
+    ...(key === 'NetworkPolicy'
       ? {
           next: `add an ${direction} rule that allows it, or correct an existing rule${direction === 'egress' ? "; name the destination's pods and targetPort, not its Service's address and port" : ''}`,
           command: editCommand(policies[0]!),
@@ -167,7 +166,7 @@ function blocksClient(client: Pod, to: Destination, facts: Facts, target = ` to 
   return ends.flatMap(({ isolation, peer }) =>
     isolation === undefined || isolation.rules.some((rule) => allowsPeer(rule, addressOf(peer)) && allowsPort(rule, to))
       ? []
-      : finding('down', isolation, `blocks ${isolation.direction} from ${shortName(client)}${target}`, peer),
+      : finding('NetworkPolicy', isolation, `blocks ${isolation.direction} from ${shortName(client)}${target}`, peer),
   );
 }
 
@@ -208,22 +207,24 @@ function blocksEverybody(service: Service, to: Destination, facts: Facts): Cause
   const alone = isolationOf(to.pod, 'ingress', [], facts);
   const open = alone?.rules.filter((rule) => allowsPort(rule, to)) ?? [];
   if (alone === undefined || open.some(({ peers }) => peers === undefined)) return [];
-  const limited = [finding('note', alone, `limits who may connect${portText(to)}`)];
+  const limited = [finding('NetworkPolicy/mayBeMeant', alone, `limits who may connect${portText(to)}`)];
   if (open.some(({ peers }) => peers?.blocks.length)) return limited;
   const proxies = proxyNodes(service, facts);
   if (proxies !== undefined) {
     // A pod's own node always reaches it.
     const remote = proxies.filter((node) => node !== to.pod.spec.nodeName);
     const effect = `blocks the Ingress proxy of other nodes${portText(to)}: it connects from the node, which only an ipBlock matches`;
-    return remote.length > 0 && !admitsAsTraefik(alone, open, facts) ? [finding('down', alone, effect)] : limited;
+    return remote.length > 0 && !admitsAsTraefik(alone, open, facts)
+      ? [finding('NetworkPolicy', alone, effect)]
+      : limited;
   }
-  if (open.length === 0) return [finding('down', alone, `blocks all ingress${portText(to)}`)];
+  if (open.length === 0) return [finding('NetworkPolicy', alone, `blocks all ingress${portText(to)}`)];
   const everyPod = facts.list(resources.pods, { quiet: true });
   const resolved = everyPod && isolationOf(to.pod, 'ingress', everyPod, facts);
   const isUnmatched = resolved?.rules.every((rule) => !allowsPort(rule, to) || rule.peers?.ips.length === 0);
   if (!isUnmatched) return limited;
   const next = 'correct its selectors, unless its clients only run at times';
-  return [{ ...finding('down', alone, `opens port ${to.port} only to pods that do not exist`), next }];
+  return [{ ...finding('NetworkPolicy', alone, `opens port ${to.port} only to pods that do not exist`), next }];
 }
 
 /** Egress rules of the Service's own namespace, where most of its clients are. */
@@ -241,7 +242,9 @@ function blocksNeighbours(to: Destination, facts: Facts): Cause[] {
   });
   const [first] = blocked;
   const clients = some(blocked.map(({ pod }) => shortName(pod)));
-  return first ? [finding('note', first.isolation, `blocks egress from ${clients}${portText(to)}`)] : [];
+  return first
+    ? [finding('NetworkPolicy/mayBeMeant', first.isolation, `blocks egress from ${clients}${portText(to)}`)]
+    : [];
 }
 
 /** Checks a client's egress to the endpoints that are no pods, such as the servers behind the Service `kubernetes`. */
@@ -263,7 +266,7 @@ function blocksAddresses(client: Pod, service: Service, facts: Facts): Cause[] {
   );
   const effect = `blocks egress from ${shortName(client)} to ${targets}, where ${shortName(service)} leads`;
   const next = `allow ${targets} in an egress rule with an ipBlock: policies do not see a Service's own address and port`;
-  return targets ? [{ ...finding('down', isolation, effect), next }] : [];
+  return targets ? [{ ...finding('NetworkPolicy', isolation, effect), next }] : [];
 }
 
 /** What another policy engine needs, unless the client's policies allow the address of Balsa's DNS. */
@@ -303,6 +306,10 @@ export const checkPodPolicies: Check<Pod> = (pod, { facts, client }) => {
   return (['ingress', 'egress'] as const).flatMap((direction) => {
     const isolation = isolationOf(pod, direction, [], facts);
     if (isolation === undefined || isolation.rules.some(({ peers, ports }) => !peers && !ports)) return [];
-    return finding('note', isolation, `${isolation.rules.length === 0 ? 'blocks all of' : 'limits'} its ${direction}`);
+    return finding(
+      'NetworkPolicy/mayBeMeant',
+      isolation,
+      `${isolation.rules.length === 0 ? 'blocks all of' : 'limits'} its ${direction}`,
+    );
   });
 };

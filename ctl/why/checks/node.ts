@@ -6,6 +6,7 @@ import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../../daemon/apimachinery/types/policy-v1.ts';
 import { poddisruptionbudgets, pods } from '../../../daemon/apimachinery/types/resources.ts';
+import { levelOfNodeProblem } from '../../../daemon/health/rules/levels.ts';
 import { nodeProblems, readinessWord } from '../../../daemon/health/rules/node-conditions.ts';
 import { flappingOf } from '../../../daemon/health/rules/node-warnings.ts';
 import { isSilentOrNotReady } from '../../../daemon/health/rules/pod-trouble.ts';
@@ -13,7 +14,7 @@ import { isMissed, isOffOnPurpose } from '../../../daemon/health/rules/workloads
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { outlooksOn, outOfServiceTaint, silenceOf } from '../../losses/lost-node.ts';
-import { type Cause, isFault, type Step } from '../explanation.ts';
+import { type Cause, isFault, rated, type Step } from '../explanation.ts';
 import { uncordonCommand } from '../remedies.ts';
 import { allOf, type Check } from '../walk.ts';
 import { age, count, editCommand, shortName, some } from '../words.ts';
@@ -76,7 +77,6 @@ const words: Readonly<Record<string, Words>> = {
   }),
   TooManyPods: () => ({
     id: 'NodeProblem',
-    level: 'will-break',
     summary: 'the node is full',
     next: 'raise its --max-pods, or add a node',
   }),
@@ -102,10 +102,10 @@ const problems: Check<Node> = (node, walk) => {
   return nodeProblems(node, bound)
     .filter(({ type }) => type !== componentsCondition && !isFailingDisk(type, node))
     .map((problem) => {
-      const { type, isFault, message, since } = problem;
+      const { type, message, since } = problem;
       const finding: Cause = {
         id: 'NodeProblem',
-        level: isFault && !isIntended ? 'down' : 'note',
+        level: levelOfNodeProblem(problem, isIntended),
         summary: `the node has the ${type.includes('/') ? 'taint' : 'condition'} ${type}`,
         evidence: [since ? `for ${age(since, facts)}${message && `: ${message}`}` : message],
         ...own(words, type)?.(node),
@@ -138,8 +138,7 @@ const blockedDrain: Check<Node> = (node, walk) => {
       );
       if (held.length === 0) return [];
       const blocked: Cause = {
-        id: 'DisruptionBudget',
-        level: 'down',
+        ...rated('DisruptionBudget'),
         summary: `PodDisruptionBudget ${namespace}/${name} blocks a drain: ${some(held.map(shortName))} may not be evicted`,
         evidence: [budgetFigures(budget)],
         next: 'get more of its pods ready on other nodes, or relax the budget',
@@ -152,8 +151,7 @@ const blockedDrain: Check<Node> = (node, walk) => {
 const failover: Check<Node> = (node, { facts, start }) => {
   if (node !== start || !facts.thorough || !isSilent(node)) return undefined;
   return outlooksOn(node, facts).map(({ pods, message, next }) => ({
-    id: 'Failover',
-    level: 'note',
+    ...rated('Failover/outlook'),
     summary: `pod ${some(pods)}: ${message}`,
     next,
   }));
@@ -161,8 +159,7 @@ const failover: Check<Node> = (node, { facts, start }) => {
 
 const flapping: Check<Node> = (node, { facts }) =>
   flappingOf(node, facts.now).map(({ cause }) => ({
-    id: 'NodeProblem',
-    level: 'will-break',
+    ...rated('NodeProblem'),
     summary: cause,
     ...onThatNode('check its cable, Wi-Fi and power supply; '),
   }));
@@ -178,8 +175,7 @@ export const checkBudget: Check<PodDisruptionBudget> = (budget, walk) => {
   return [
     ...followPods(covered.filter(isPodActive), walk).filter(isFault),
     {
-      id: 'DisruptionBudget',
-      level: 'note',
+      ...rated('DisruptionBudget/withoutDrain'),
       summary: 'it allows no eviction, and so would block a drain',
       evidence: [budgetFigures(budget)],
     },

@@ -5,7 +5,7 @@ import type { StatefulSet } from '../../../daemon/apimachinery/types/apps-v1.ts'
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { type Cause, isFault } from '../explanation.ts';
+import { type Cause, isFault, rated } from '../explanation.ts';
 import { deleteCommand } from '../remedies.ts';
 import type { Walk } from '../walk.ts';
 import { shortName } from '../words.ts';
@@ -21,8 +21,7 @@ export function checkOutdatedPods({ spec, status }: StatefulSet, pods: readonly 
   if (stuck === undefined || faults.length === 0 || faults.some(({ path }) => path.length > 1)) return [];
   return [
     {
-      id: 'RolloutStuck',
-      level: 'down',
+      ...rated('RolloutStuck'),
       summary: `${shortName(stuck)} fails with an earlier template, and the rollout waits for it to be ready`,
       evidence: faults.map(({ summary }) => summary),
       next: 'delete the pod; it comes back with the current template and the same claims',
@@ -36,16 +35,19 @@ export function followActiveJob(cronJob: CronJob, job: Job, { facts, follow }: W
   const causes = follow(job);
   const forbids = cronJob.spec?.concurrencyPolicy === 'Forbid';
   const blocks = forbids ? ', and concurrencyPolicy Forbid starts no other Job meanwhile' : '';
-  const found = { id: 'JobStuck', command: deleteCommand(job) } as const;
+  const found = { command: deleteCommand(job) } as const;
   const isOutdated = !isDeepStrictEqual(job.spec?.template.spec, cronJob.spec?.jobTemplate.spec?.template.spec);
   if (isOutdated && causes.some(isFault)) {
     const summary = `${shortName(job)} is stuck with an earlier template${blocks}`;
     const evidence = causes.filter(isFault).map((cause) => cause.summary);
     const next = 'delete that Job; the next run has the current template';
-    return [{ ...found, level: 'down', summary, evidence, next }];
+    return [{ ...found, ...rated('JobStuck'), summary, evidence, next }];
   }
   const skipped = forbids && facts.events(cronJob).find(({ reason }) => reason === 'JobAlreadyActive');
   if (!skipped || lastSeen(skipped) <= Date.parse(job.metadata.creationTimestamp ?? '')) return causes;
   const next = 'set activeDeadlineSeconds in the jobTemplate to limit later runs; if this one hangs, delete it';
-  return [...causes, { ...found, level: 'will-break', summary: `${shortName(job)} still runs${blocks}`, next }];
+  return [
+    ...causes,
+    { ...found, ...rated('JobStuck/skipsRuns'), summary: `${shortName(job)} still runs${blocks}`, next },
+  ];
 }

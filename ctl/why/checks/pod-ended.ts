@@ -2,7 +2,7 @@ import { diagnosisOf } from '../../../daemon/apimachinery/balsa/pod-diagnosis.ts
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import type { Step } from '../explanation.ts';
+import { rated, type Step } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 import { diagnosisText, fieldText, remedyStep } from './diagnosis.ts';
 import { changeTemplate } from './pod-owner.ts';
@@ -38,7 +38,7 @@ export const endedByCluster: Check<Pod> = (pod, walk) => {
   const { reason, message = '' } = pod.status ?? {};
   if (!reason) return undefined;
   const isEvicted = reason === 'Evicted';
-  const found = { id: isEvicted ? 'Evicted' : 'PodFailed', level: 'down', evidence: [message] } as const;
+  const found = { ...rated(isEvicted ? 'Evicted' : 'PodFailed'), evidence: [message] };
   const summary = isEvicted ? `node ${pod.spec.nodeName} evicted it` : `it failed: ${reason}`;
   const diagnosis = diagnosisOf(pod, 'EndedByNode');
   if (diagnosis)

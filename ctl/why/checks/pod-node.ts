@@ -4,7 +4,7 @@ import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { nodeProblems } from '../../../daemon/health/rules/node-conditions.ts';
 import { isSilent } from '../../../daemon/node-loss/rules/node-loss.ts';
 import { localVolumeOf, outlookOf } from '../../losses/lost-node.ts';
-import { asWarning, isMild, isTrouble } from '../explanation.ts';
+import { asWarning, isMild, isTrouble, rated } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';
 import type { Check } from '../walk.ts';
 import { followClaims } from './missing-volume.ts';
@@ -41,8 +41,7 @@ export const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
   if ((seemsWell || !pod.spec.nodeName) && !isSilent(node)) return undefined;
   if (node === null)
     return {
-      id: 'MissingNode',
-      level: 'down',
+      ...rated('MissingNode'),
       missing: { kind: 'Node', name: nodeName },
       summary: `its node ${nodeName} does not exist`,
       next: pod.status?.startTime
@@ -55,9 +54,7 @@ export const nodeDown: Check<Pod> = (pod, { facts, follow }) => {
   const ofNode = follow(node).filter(({ id }) => id === 'NodeNotReady');
   // A node that is off on purpose has no fault.
   const outlook = isSilent(node) && !ofNode.every(isMild) && outlookOf(pod, node, facts);
-  return outlook
-    ? [...ofNode, { id: 'Failover', level: 'down', summary: `it ${outlook.message}`, next: outlook.next }]
-    : ofNode;
+  return outlook ? [...ofNode, { ...rated('Failover'), summary: `it ${outlook.message}`, next: outlook.next }] : ofNode;
 };
 
 /** Warns of faults in a running pod's claims, node, ConfigMaps and Secrets. */

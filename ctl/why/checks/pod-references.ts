@@ -3,7 +3,7 @@ import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { configmaps, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { withUsedVolumes } from '../../../daemon/kubelet/pods/used-volumes.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { ReadOptions } from '../facts.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { keysOf, type Source } from '../settings/settings.ts';
@@ -71,8 +71,7 @@ export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Ca
       const hint = kind === 'Secret' ? '' : didYouMean(source.name, namesOf(facts, resource, namespace));
       const literals = (keys.length > 0 ? keys : ['KEY']).map((key) => `--from-literal=${key}=VALUE`);
       return {
-        id,
-        level: 'down',
+        ...rated(id),
         summary: `${kind} ${source.name} does not exist${hint}`,
         missing: { kind, name: source.name },
         evidence: [`${user} needs it`, ...inOtherNamespaces(facts, resource, source.name)],
@@ -85,8 +84,7 @@ export function checkReferences(pod: Pod, walk: Walk, options?: ReadOptions): Ca
     return keys
       .filter((key) => !present.includes(key))
       .map((key) => ({
-        id: 'MissingKey',
-        level: 'down',
+        ...rated('MissingKey'),
         summary: `${kind} ${source.name} has no key ${key}${didYouMean(key, present)}`,
         evidence: [`${user} needs it`, `its keys: ${some(present, 8) || 'none'}`],
         next: 'correct the reference, or add the key',

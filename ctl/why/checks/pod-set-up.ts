@@ -3,7 +3,7 @@ import { isConditionTrue } from '../../../daemon/apimachinery/conditions.ts';
 import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import type { CauseId, Step } from '../explanation.ts';
+import { type Case, rated, type Step } from '../explanation.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import type { Check } from '../walk.ts';
 import { diagnosisText, remedyStep } from './diagnosis.ts';
@@ -15,7 +15,7 @@ export const nodeLogStep = ({ metadata, spec }: Pod): Step => ({
 });
 
 /** Failures that keep the kubelet from starting any container, by the reason of its event. */
-const setUpFailures: Readonly<Record<string, readonly [CauseId, string]>> = {
+const setUpFailures: Readonly<Record<string, readonly [Case, string]>> = {
   FailedMount: ['MountFailed', 'a volume cannot be mounted'],
   FailedMapVolume: ['MountFailed', 'a block volume cannot be mapped'],
   FailedAttachVolume: ['MountFailed', 'a volume cannot be attached'],
@@ -45,7 +45,7 @@ export const setUpFailed: Check<Pod> = (pod, walk) => {
   const [id, what] = own(setUpFailures, diagnosis?.field ? step : (event?.reason ?? '')) ?? [];
   if (id === undefined) return undefined;
   const summary = `${what} on node ${pod.spec.nodeName}`;
-  const found = { id, level: 'down', summary, evidence: [event?.message ?? ''] } as const;
+  const found = { ...rated(id), summary, evidence: [event?.message ?? ''] };
   if (diagnosis) {
     const failure = {
       ...found,

@@ -2,6 +2,7 @@ import { shimEventReasons, unresponsiveRepeatMs } from '../../../daemon/apimachi
 import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Event, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
+import { rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Check } from '../walk.ts';
 import { nodeLogStep } from './pod-set-up.ts';
@@ -32,8 +33,7 @@ export const shimSilent: Check<Pod> = (pod, { facts }) => {
   if (event === undefined) return undefined;
   const { next, command } = nodeLogStep(pod);
   return {
-    id: 'ShimUnresponsive',
-    level: 'down',
+    ...rated('ShimUnresponsive'),
     summary: `its containerd shim on node ${pod.spec.nodeName} does not answer, so its containers may not be running`,
     evidence: [event.message ?? ''],
     next: `a stuck shim is replaced within two minutes, but a slow one is not; if this lasts, ${next}`,

@@ -5,12 +5,12 @@ import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods as podResource, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { hasCompleted, isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
-import { levelAfter, podGraceMs, startingMs } from '../../../daemon/health/rules/progress.ts';
+import { podGraceMs } from '../../../daemon/health/rules/progress.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import { isSlowToStop, servicesWaitingFor, withoutEndpoint } from '../../../daemon/health/rules/slow-stop.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { isMild, nameOf, type TracedCause } from '../explanation.ts';
+import { isFault, isMild, nameOf, rated, type TracedCause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { allOf, type Check, findingsOf, firstOf, ifSound, type Walk } from '../walk.ts';
 import { commandFor, since } from '../words.ts';
@@ -42,11 +42,9 @@ const withinGracePeriod: Check<Pod> = (pod, { facts }) => {
         pods: facts.list(podResource, selection) ?? [],
       })
     : [];
-  if (waiting.length === 0)
-    return { id: 'Terminating', level: 'waiting', summary: 'it is shutting down, within its grace period' };
+  if (waiting.length === 0) return { ...rated('Terminating'), summary: 'it is shutting down, within its grace period' };
   return {
-    id: 'Terminating',
-    level: 'down',
+    ...rated('Terminating/stuck'),
     summary: `it is still shutting down, and ${withoutEndpoint(waiting)}`,
     evidence: [`its grace period ends at ${pod.metadata.deletionTimestamp}`],
     next: 'see what it waits for, such as clients that stay connected. Do not force its deletion, because it still runs',
@@ -60,8 +58,7 @@ const stopping: Check<Pod> = (pod, walk) => {
   if (since(deletionTimestamp, walk.facts) < podGraceMs) return withinGracePeriod(pod, walk);
   const warning = walk.facts.events(pod).find(({ type }) => type === 'Warning');
   return {
-    id: 'Terminating',
-    level: 'down',
+    ...rated('Terminating/stuck'),
     summary: `node ${pod.spec.nodeName} has not stopped it, though its grace period is over`,
     evidence: warning && lastSeen(warning) >= Date.parse(deletionTimestamp ?? '') ? [warning.message ?? ''] : [],
     ...nodeLogStep(pod),
@@ -69,8 +66,7 @@ const stopping: Check<Pod> = (pod, walk) => {
 };
 
 const failed: Check<Pod> = (pod) => ({
-  id: 'PodFailed',
-  level: 'down',
+  ...rated('PodFailed'),
   summary: 'it failed',
   evidence: [findCondition(pod.status?.conditions, 'DisruptionTarget')?.message ?? ''],
   next: 'a failed pod does not run again: create it again, in a Deployment or a Job if it should be replaced',
@@ -82,8 +78,7 @@ const readinessGates: Check<Pod> = ({ spec, status }, { facts }) => {
   return (spec.readinessGates ?? [])
     .filter(({ conditionType }) => !isConditionTrue(status?.conditions, conditionType))
     .map(({ conditionType }) => ({
-      id: 'ReadinessGate',
-      level: levelAfter(since(containers.lastTransitionTime, facts), podGraceMs),
+      ...rated('ReadinessGate', since(containers.lastTransitionTime, facts)),
       summary: `its readiness gate ${conditionType} is not True`,
       evidence: [findCondition(status?.conditions, conditionType)?.message ?? ''],
       next: `start the controller that sets ${conditionType}, or remove the entry from readinessGates`,
@@ -93,12 +88,15 @@ const readinessGates: Check<Pod> = ({ spec, status }, { facts }) => {
 /** Nothing has failed. */
 const starting: Check<Pod> = (pod, { facts }) => {
   if (isPodReady(pod) || isAtWork(pod)) return undefined;
-  const isLate = since(pod.metadata.creationTimestamp, facts) > startingMs && pod.status?.phase === 'Pending';
+  const rating = rated(
+    pod.status?.phase === 'Pending' ? 'Starting/pending' : 'Starting',
+    since(pod.metadata.creationTimestamp, facts),
+  );
+  const isLate = isFault(rating);
   const [event] = facts.events(pod);
   const doing = event?.reason === 'Waiting' ? event.message?.replace(/^W/, 'w') : 'starting';
   return {
-    id: 'Starting',
-    level: isLate ? 'down' : 'waiting',
+    ...rating,
     summary: isLate ? 'it has not started in over ten minutes' : `it is ${doing}`,
     evidence: event ? [`last event: ${event.message}`] : [],
     ...(isLate && nodeLogStep(pod)),

@@ -7,7 +7,7 @@ import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { fitsInPlaceOf } from '../../scheduling/simulation.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import type { Reason } from '../output/rule.ts';
 import { patchCommand } from '../remedies.ts';
@@ -31,7 +31,7 @@ function rolloutOf(pod: Pod, facts: Facts): { deployment: Deployment; old: Pod[]
 
 export const heldForOldPod: Check<Pod> = (pod) =>
   isHeld(pod) && isPrepared(pod)
-    ? { id: 'Starting', level: 'waiting', summary: 'it starts once the pod that it replaces has stopped' }
+    ? { ...rated('Starting'), summary: 'it starts once the pod that it replaces has stopped' }
     : undefined;
 
 /** Reports an unschedulable pod that would fit in the place of an old pod. */

@@ -11,14 +11,12 @@ import { graceMs } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { fieldChanges } from '../../history/field-changes.ts';
 import { valueAt } from '../../undo/cluster-fields.ts';
-import { asWarning, type Cause, isFault, isMild, isRemark, type TracedCause } from '../explanation.ts';
+import { asWarning, type Cause, isFault, isMild, isRemark, rated, type TracedCause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { type Release, releaseNamed, releaseOf } from '../helm-releases.ts';
 import { findingsFor } from '../implausible/doubt.ts';
 import { type Check, findingsOf, type Walk } from '../walk.ts';
 import { age, commandFor, shortName, since } from '../words.ts';
-
-const idleMs = 45_000;
 
 function liveObject({ apiVersion = '', kind = '', metadata }: KubernetesObject, release: Release, facts: Facts) {
   const resource = facts.resourceOf(apiVersion, kind);
@@ -41,7 +39,6 @@ const absence = ({ kind = '', metadata }: KubernetesObject, release: Release) =>
     next: 'helm upgrade with the same chart and values creates it again',
   }) as const;
 
-/** helm goes on within seconds once its hooks have ended and its pods are ready. */
 function hasNothingToWaitFor(release: Release, facts: Facts): boolean {
   const all = facts.list(pods, { namespace: release.metadata.namespace, quiet: true });
   const hooks = release.hooks.flatMap((hook) => liveObject(hook, release, facts) ?? []);
@@ -52,7 +49,7 @@ function hasNothingToWaitFor(release: Release, facts: Facts): boolean {
   const times = all?.flatMap(
     ({ status }) => status?.conditions?.map(({ lastTransitionTime }) => lastTransitionTime) ?? [],
   );
-  return !runs && times !== undefined && [release.time, ...times].every((time) => since(time, facts) > idleMs);
+  return !runs && times !== undefined && [release.time, ...times].every((time) => since(time, facts) > graceMs.helm);
 }
 
 /** By kind: fields that an upgrade cannot change. */
@@ -78,8 +75,7 @@ const immutableChanges = (release: Release, facts: Facts): Cause[] =>
           ? 'move the data to a new claim'
           : `delete that object before the next upgrade, which interrupts it${ownsClaims ? ' and deletes its claims with their data' : ''}`;
       return {
-        id: 'Implausible',
-        level: 'down',
+        ...rated('Implausible'),
         summary: `its revision ${release.revision} changes ${path} of ${shortName(manifest)}, which is immutable`,
         evidence: fieldChanges(present, wanted, path).map(
           (one) =>
@@ -95,10 +91,8 @@ function state(release: Release, found: readonly Cause[], facts: Facts): Cause |
   if (status === 'deployed') return [];
   const isPending = /^pending-|^uninstalling$/.test(status);
   const isIdle = isPending && found.every(isMild) && hasNothingToWaitFor(release, facts);
-  const isLate = isIdle || since(time, facts) > graceMs.release;
   return {
-    id: 'ReleaseFailed',
-    level: isPending && !isLate ? 'waiting' : 'down',
+    ...rated(isPending && !isIdle ? 'ReleaseFailed/pending' : 'ReleaseFailed', since(time, facts)),
     summary: `its revision ${revision} ${isPending ? `has been ${status} for ${age(time, facts)}${isIdle ? ', with nothing to wait for: helm was interrupted' : ''}` : `has the status ${status}`}`,
     evidence: [description],
     next: isPending
@@ -140,7 +134,7 @@ const objects: Check<Release> = (release, { facts, follow }) => {
   );
   return [
     ...(isDeployed ? absentFrom(release, facts) : []).map(
-      (one): Cause => ({ ...absence(one, release), level: 'down' }),
+      (one): Cause => ({ ...absence(one, release), ...rated('MissingObject') }),
     ),
     ...live
       .flatMap((object) =>

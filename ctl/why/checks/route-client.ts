@@ -4,7 +4,7 @@ import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { type ServingNode, servingNodes } from '../../../daemon/haproxy/serving-nodes.ts';
 import { hostPort } from '../../../daemon/lib/host-port.ts';
 import { type Reply, requestAt } from '../active/request.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { annotateCommand } from '../remedies.ts';
 import { commandFor, shortName } from '../words.ts';
@@ -56,8 +56,7 @@ function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: 
   if (flaw !== undefined) {
     const next = `give it a TLS Secret with a current certificate for ${host}; of several for one host, the oldest route's is served`;
     return {
-      id: 'Certificate',
-      level: 'down',
+      ...rated('Certificate'),
       summary: `the certificate that is served for ${host} ${flaw}`,
       evidence,
       next,
@@ -65,8 +64,7 @@ function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: 
   }
   if (distrust === undefined) return undefined;
   return {
-    level: 'will-break',
-    id: 'Certificate',
+    ...rated('Certificate/untrusted'),
     summary: `this machine does not trust the certificate of ${host} (${distrust})`,
     evidence,
     next: `${distrust.includes('SELF_SIGNED') ? 'get one from a public CA' : 'append the intermediate certificates to tls.crt'}, or give your own CA to the clients; balsactl reads NODE_EXTRA_CA_CERTS`,
@@ -76,8 +74,7 @@ function verifies({ visit: { host }, reply: { certificate, distrust }, facts }: 
 function redirectLoop({ url, reply: { status = 0, location } }: Answered): Cause | undefined {
   if (status < 300 || status > 399 || (location !== url.href && location !== url.pathname)) return undefined;
   return {
-    level: 'will-break',
-    id: 'RequestFailed',
+    ...rated('RequestFailed'),
     summary: `GET ${url} redirects to itself`,
     next: 'the proxy ends TLS, so make the program trust the header X-Forwarded-Proto, or turn its redirect off',
   };
@@ -96,13 +93,12 @@ function backendWantsTls({ route, visit, url, reply: { status }, facts }: Answer
   const summary = `GET ${url} answers ${status}, and ${shortName(endpoint.pod)} expects TLS`;
   if (route.kind !== 'Ingress')
     return {
-      level: 'will-break',
-      id: 'RequestFailed',
+      ...rated('RequestFailed'),
       summary,
       next: `give ${shortName(endpoint.service)} a BackendTLSPolicy`,
     };
   const command = annotateCommand(route, annotation, 'HTTPS');
-  return { id: 'RequestFailed', level: 'down', summary, next: 'make the proxy speak TLS to it', command };
+  return { ...rated('RequestFailed/inBackend'), summary, next: 'make the proxy speak TLS to it', command };
 }
 
 function notFound({ route, visit: { path, backend }, url, reply, facts }: Answered): Cause | undefined {
@@ -114,8 +110,7 @@ function notFound({ route, visit: { path, backend }, url, reply, facts }: Answer
       ? `set the path to ${path.replace(/\/$/, '')}(/|$)(.*), pathType to ImplementationSpecific, and the annotation nginx.ingress.kubernetes.io/rewrite-target to /$2`
       : 'add a URLRewrite filter with replacePrefixMatch: /';
   return {
-    level: 'will-break',
-    id: 'RequestFailed',
+    ...rated('RequestFailed'),
     summary: `GET ${url} answers 404${servesRoot ? ', though its backend serves /' : ''}`,
     next: servesRoot
       ? `the backend gets the whole path; to strip the prefix, ${strip}`
@@ -128,8 +123,7 @@ function failed({ route, visit: { backend, addresses, port }, url, reply, facts 
   if (status !== undefined && status < 400) return undefined;
   const summary = `GET ${url} ${status ? `answers ${status}` : `fails: ${failure}`}`;
   const found = {
-    level: status && status >= 500 ? 'down' : 'will-break',
-    id: 'RequestFailed',
+    ...rated(status && status >= 500 ? 'RequestFailed/inBackend' : 'RequestFailed'),
     summary,
   } as const;
   if (code?.endsWith('CERTIFICATE_REQUIRED')) return { ...found, next: 'try it yourself with a client certificate' };

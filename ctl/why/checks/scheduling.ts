@@ -3,11 +3,10 @@ import { awaitsClaim } from '../../../daemon/apimachinery/resource-claims.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { isQueued } from '../../../daemon/health/rules/pod-trouble.ts';
-import { podGraceMs } from '../../../daemon/health/rules/progress.ts';
 import { type Refusal, refusalLines, volumeSpaceAdvice } from '../../scheduling/objections.ts';
 import { refusalsOf } from '../../scheduling/simulation.ts';
 import { type Advice, adviceFor } from '../advice.ts';
-import { isFault } from '../explanation.ts';
+import { isFault, rated } from '../explanation.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { patchCommand, uncordonCommand } from '../remedies.ts';
 import { type Check, firstOf } from '../walk.ts';
@@ -19,8 +18,7 @@ const gated: Check<Pod> = (pod) => {
   const gates = pod.spec.schedulingGates ?? [];
   if (gates.length === 0) return undefined;
   return {
-    id: 'SchedulingGates',
-    level: isQueued(pod) ? 'note' : 'down',
+    ...rated(isQueued(pod) ? 'SchedulingGates/queued' : 'SchedulingGates'),
     summary: `the scheduling gate ${some(gates.map(({ name }) => name))} keeps it from the scheduler`,
     next: 'check the controller that should lift the gate, or lift it yourself',
     command: patchCommand(pod, { spec: { schedulingGates: null } }),
@@ -30,8 +28,7 @@ const gated: Check<Pod> = (pod) => {
 const preempting: Check<Pod> = ({ status }) =>
   status?.nominatedNodeName
     ? {
-        id: 'Starting',
-        level: 'waiting',
+        ...rated('Starting'),
         summary: `it waits for pods of lower priority to leave node ${status.nominatedNodeName}`,
       }
     : undefined;
@@ -62,7 +59,7 @@ const summaryAdvice: Advice = [
 const unschedulable: Check<Pod> = (pod, walk) => {
   const condition = findCondition(pod.status?.conditions, 'PodScheduled');
   if (condition?.status !== 'False') return undefined;
-  const found = { id: 'Unschedulable', level: 'down', summary: 'no node can take it' } as const;
+  const found = { ...rated('Unschedulable'), summary: 'no node can take it' };
   const refusals = refusalsOf(pod, walk.facts);
   if (refusals === undefined)
     return {
@@ -90,10 +87,10 @@ const unschedulable: Check<Pod> = (pod, walk) => {
 const unseen: Check<Pod> = (pod, { facts }) => {
   const { metadata, spec } = pod;
   const template = spec.resourceClaims?.find((entry) => awaitsClaim(pod, entry))?.resourceClaimTemplateName;
-  const isLate = since(metadata.creationTimestamp, facts) > podGraceMs;
+  const rating = rated('NoScheduler', since(metadata.creationTimestamp, facts));
+  const isLate = isFault(rating);
   return {
-    id: 'NoScheduler',
-    level: isLate ? 'down' : 'waiting',
+    ...rating,
     summary: `the scheduler ${spec.schedulerName} has not looked at it${isLate ? '' : ' yet'}`,
     ...(spec.schedulerName === 'default-scheduler'
       ? isLate && { next: 'check that the cluster has a leader whose scheduler runs', command: 'balsactl status' }

@@ -10,7 +10,7 @@ import type { EndpointSlice } from '../../../daemon/apimachinery/types/discovery
 import { endpoints, endpointslices, pods, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { typoOf } from '../../../daemon/lib/near-name.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type Cause, isFault, isTrouble, type Step } from '../explanation.ts';
+import { type Cause, isFault, isTrouble, rated, type Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { nearestLabels } from '../near-miss.ts';
 import { commandLikePatch, patchCommand } from '../remedies.ts';
@@ -103,8 +103,7 @@ function matchesNothing(service: Service, workloads: readonly Workload[], facts:
   const { namespace, name = '' } = service.metadata;
   const selector = service.spec.selector ?? {};
   const found = {
-    id: 'SelectorMatchesNothing',
-    level: 'down',
+    ...rated('SelectorMatchesNothing'),
     summary: `its selector ${labelText(selector)} matches no pod`,
   } as const;
   const others = (facts.thorough ? (facts.list(pods, { namespace }) ?? []) : []).filter(
@@ -165,22 +164,20 @@ export function checkWithoutPods(service: Service, matching: readonly Pod[], wal
       const summary = `it has no endpoints, because ${shortName(workload)} is scaled to zero`;
       // No command chooses between several workloads, such as a blue and a green one.
       const command = meant.length === 1 ? commandLikePatch(workload, line, { spec: { replicas: 1 } }) : undefined;
-      return [{ id: 'ScaledToZero', level: 'note', summary, next: 'to serve again, raise its replicas', command }];
+      return [{ ...rated('ScaledToZero'), summary, next: 'to serve again, raise its replicas', command }];
     });
   // An operator labels its pods by their roles. With another selector, a primary's clients could reach a standby.
   const operator = operatorOf(service);
   if (operator !== undefined)
     return {
-      id: 'NoEndpoints',
-      level: 'will-break',
+      ...rated('NoEndpoints/mayBeMeant'),
       summary: `no running pod of ${operatorName(operator)} has the labels ${labelText(service.spec.selector)}`,
       next: 'its operator sets the selector and the labels, so change neither; unless this is intended, see why',
       command: commandFor(service, 'balsactl why', operatorName(operator)),
     };
   if (matching.length === 0) return matchesNothing(service, workloads, walk.facts);
   return {
-    id: 'NoEndpoints',
-    level: 'will-break',
+    ...rated('NoEndpoints/mayBeMeant'),
     summary: 'all pods that it selects have ended or are being deleted',
     next: 'create the pods again, or run them in a Deployment',
   };
@@ -227,8 +224,7 @@ export function checkSelected(service: Service, ofPorts: readonly Cause[], { fac
   // A wide selector whose pods all answer may be meant, as for a canary.
   const isSure = isClear || ofPorts.some(isFault) || (!portFails && !isTooWide);
   return {
-    id: 'SelectorMismatch',
-    level: isSure ? 'down' : 'will-break',
+    ...rated(isSure ? 'SelectorMismatch' : 'SelectorMismatch/mayBeMeant'),
     summary: `its selector ${labelText(service.spec.selector)} ${isTooWide ? 'also ' : ''}matches the pods of ${some(strangers.map(shortName))}${isTooWide ? '' : `, not those of ${some(meant.map(shortName))}`}`,
     evidence: [
       ...meant.slice(0, 3).map((one) => `a candidate: ${describe(one, selectorFor(one))}`),
@@ -260,17 +256,16 @@ export function checkWithoutSelector(service: Service, { facts }: Walk): Cause |
 
   const meant = workloads.find((one) => isMeantFor(service, one));
   const found = {
-    id: 'NoEndpoints',
     summary: 'it has no selector, and no EndpointSlice gives it a ready address',
   } as const;
   // With a selector, the clients of a database's primary could reach a standby.
   if (operatorOf(service) !== undefined || hasEndpointsOfProgram(service, facts)) {
     const next =
       'a program or a person sets its endpoints, so add no selector; see why none is set, as when a database has no leader';
-    return { ...found, level: 'will-break', next };
+    return { ...found, ...rated('NoEndpoints/mayBeMeant'), next };
   }
   if (meant === undefined)
-    return { ...found, level: 'will-break', next: 'add a selector, or create an EndpointSlice for it' };
+    return { ...found, ...rated('NoEndpoints/mayBeMeant'), next: 'add a selector, or create an EndpointSlice for it' };
   const evidence = [`a candidate: ${describe(meant, selectorFor(meant))}`];
-  return { ...found, level: 'down', evidence, next: 'add spec.selector', command: editCommand(service) };
+  return { ...found, ...rated('NoEndpoints'), evidence, next: 'add spec.selector', command: editCommand(service) };
 }

@@ -5,7 +5,7 @@ import { networkpolicies } from '../../../daemon/apimachinery/types/resources.ts
 import { hostPort } from '../../../daemon/lib/host-port.ts';
 import { connectFrom } from '../active/connect-from.ts';
 import { type Reply, requestPod } from '../active/request.ts';
-import type { Cause, Step } from '../explanation.ts';
+import { type Cause, rated, type Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { findingsOf, type Walk } from '../walk.ts';
@@ -61,8 +61,7 @@ function answers(endpoint: Endpoint, facts: Facts): Cause | undefined {
   const reply = scheme === undefined ? undefined : requestEndpoint(endpoint, scheme, facts);
   if (reply === undefined || (reply.status ?? 500) < 400) return undefined;
   return {
-    level: 'will-break',
-    id: 'RequestFailed',
+    ...rated('RequestFailed'),
     summary: `GET / over ${scheme} on port ${port.port} ${reply.status ? `answers ${reply.status}` : `fails: ${reply.failure}`}`,
     next: `${reply.status || reply.certificate ? '' : `if the program does not speak ${scheme}, set the port's appProtocol; otherwise `}${requestAdvice(reply.status)}`,
     command: commandFor(pod, 'balsactl logs', pod.metadata.name),
@@ -103,17 +102,21 @@ function connects(service: Service, { port }: ServicePort, from: Pod, hasPods: b
   const name = dnsNameOf(service);
   const failure = failureAt(name);
   if (!failure) return undefined;
-  const found = { level: walk.client ? 'down' : 'will-break', evidence: [failure] } as const;
+  const found = { evidence: [failure] } as const;
   const { clusterIP } = service.spec;
   if (clusterIP && !messagePatterns.connectionRefused.test(failure) && failureAt(clusterIP) === null)
     return {
       ...found,
-      id: 'NameNotResolved',
+      ...rated(walk.client ? 'NameNotResolved/forClient' : 'NameNotResolved'),
       summary: `${shortName(from)} cannot resolve ${name}`,
       ...dnsStep(from, walk),
     };
   const summary = `${shortName(from)} cannot connect to ${name}:${port}`;
-  const failed = { ...found, id: 'ConnectionFailed', summary } as const;
+  const failed = {
+    ...found,
+    ...rated(walk.client ? 'ConnectionFailed/forClient' : 'ConnectionFailed'),
+    summary,
+  } as const;
   if (hasPods) return { ...failed, ...doctorStep('the service proxy', from) };
   const policies = findingsOf(checkPodPolicies(from, { ...walk, client: undefined })).flatMap(
     ({ evidence = [] }) => evidence,

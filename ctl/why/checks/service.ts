@@ -2,8 +2,7 @@ import { findCondition, isPodActive } from '../../../daemon/apimachinery/conditi
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Pod, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import { graceMs } from '../../../daemon/health/rules/progress.ts';
-import { asNeeded, type Cause, isTrouble } from '../explanation.ts';
+import { asNeeded, type Cause, isTrouble, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, inOtherNamespaces, namesOf } from '../near-miss.ts';
 import { patchCommand } from '../remedies.ts';
@@ -33,7 +32,7 @@ function keptLocal(service: Service, active: readonly Pod[], { client }: Walk): 
   const summary = `its internalTrafficPolicy is Local, and it has no pod on the client's node ${node}`;
   const next = 'run one there, or let it use the pods of all nodes';
   const command = patchCommand(service, { spec: { internalTrafficPolicy: 'Cluster' } });
-  return [{ id: 'NoEndpoints', level: 'down', summary, next, command }];
+  return [{ ...rated('NoEndpoints'), summary, next, command }];
 }
 
 const selected: Check<Service> = (service, walk) => {
@@ -75,8 +74,10 @@ const loadBalancer: Check<Service> = (service, { facts }) => {
   const isRefused = said !== undefined && !['Waiting', 'AnotherLoadBalancer'].includes(said.reason ?? '');
   const foreign = spec.loadBalancerClass && `nothing has served its loadBalancerClass ${spec.loadBalancerClass}`;
   return {
-    id: 'LoadBalancerPending',
-    level: isRefused || since(metadata.creationTimestamp, facts) > graceMs.address ? 'down' : 'waiting',
+    ...rated(
+      isRefused ? 'LoadBalancerPending/refused' : 'LoadBalancerPending',
+      since(metadata.creationTimestamp, facts),
+    ),
     summary: 'it has no external address',
     evidence: [said?.message ?? foreign ?? 'no load balancer has answered'],
     next: isRefused
@@ -143,7 +144,7 @@ export function checkBackend(
   const { namespace, name, port, usedFor } = backend;
   const service = facts.get(services, namespace, name);
   if (service === undefined || service?.spec.type === 'ExternalName') return [];
-  const found = { level: 'down', command: editCommand(route) } as const;
+  const found = { command: editCommand(route) } as const;
   if (service === null) {
     const summary = `its backend Service ${name} does not exist${didYouMean(name, namesOf(facts, services, namespace))}`;
     const others = inOtherNamespaces(facts, services, name);
@@ -151,7 +152,7 @@ export function checkBackend(
     return [
       {
         ...found,
-        id: 'MissingService',
+        ...rated('MissingService'),
         missing: { kind: 'Service', name },
         summary,
         evidence: [`needed for ${usedFor}`, ...others],
@@ -177,5 +178,5 @@ export function checkBackend(
   const summary = `its backend Service ${name} has no port ${port}`;
   const evidence = [`the Service has: ${offered || 'none'}${isTarget ? `; ${port} is a targetPort` : ''}`];
   const next = `name one of the Service's ports in the backend's port, or correct spec.ports of service/${name}`;
-  return [{ ...found, id: 'MissingServicePort', summary, evidence, next }];
+  return [{ ...found, ...rated('MissingServicePort'), summary, evidence, next }];
 }

@@ -1,10 +1,8 @@
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { rated } from '../explanation.ts';
 import type { Check } from '../walk.ts';
 import { since, some } from '../words.ts';
 import { changeTemplate } from './pod-owner.ts';
-
-/** How far apart the containers of a pod may finish without a warning. */
-const finishingMs = 30_000;
 
 /** A pod completes only once all its containers have ended. */
 export const checkLingering: Check<Pod> = (pod, walk) => {
@@ -12,10 +10,9 @@ export const checkLingering: Check<Pod> = (pod, walk) => {
   const done = statuses.filter(({ state }) => state?.terminated?.exitCode === 0);
   const running = some(statuses.filter(({ state }) => state?.running).map(({ name }) => name));
   if (pod.spec.restartPolicy === 'Always' || done.length === 0 || running === '') return undefined;
-  const isLate = done.every(({ state }) => since(state?.terminated?.finishedAt, walk.facts) > finishingMs);
+  const waitedMs = Math.min(...done.map(({ state }) => since(state?.terminated?.finishedAt, walk.facts)));
   return {
-    id: 'SidecarRuns',
-    level: isLate ? 'will-break' : 'waiting',
+    ...rated('SidecarRuns', waitedMs),
     summary: `container ${some(done.map(({ name }) => name))} has finished, but the pod cannot complete while ${running} runs`,
     ...changeTemplate(pod, walk, `if ${running} is a sidecar, move it to initContainers with restartPolicy: Always`),
   };

@@ -4,7 +4,7 @@ import { containersOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { StatefulSet } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import { createCommand } from '../remedies.ts';
 import { filesOf } from '../settings/settings.ts';
 import type { Check } from '../walk.ts';
@@ -16,7 +16,7 @@ export const checkServiceName: Check<StatefulSet> = (set, { facts }) => {
   const service = name ? facts.get(services, set.metadata.namespace, name, { optional: true }) : undefined;
   if (service === undefined || (service && matchLabels(service.spec.selector).matches(template?.metadata?.labels)))
     return undefined;
-  const found = { level: 'will-break', id: 'MissingService' } as const;
+  const found = rated('MissingService/ofStatefulSet');
   const effect = `so names such as ${set.metadata.name}-0.${name} do not resolve`;
   if (service !== null)
     return {
@@ -48,5 +48,5 @@ export const checkSubPaths: Check<Pod> = (pod, walk) =>
       const source = volume?.configMap ? `ConfigMap ${volume.configMap.name}` : `Secret ${volume?.secret?.secretName}`;
       const summary = `volume ${name} (${source}) has no file ${subPath}, so its subPath mounts an empty directory at ${mountPath}`;
       const next = `remove subPath, or set it to one of the volume's files: ${some(files, 8)}`;
-      return [{ level: 'will-break', id: 'MissingKey', summary, ...changeTemplate(pod, walk, next) }];
+      return [{ ...rated('MissingKey/ofSubPath'), summary, ...changeTemplate(pod, walk, next) }];
     });

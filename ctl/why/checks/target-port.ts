@@ -2,8 +2,7 @@ import { isSidecar } from '../../../daemon/apimachinery/host-ports.ts';
 import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { ContainerPort, Pod, Service, ServicePort } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
-import { graceMs } from '../../../daemon/health/rules/progress.ts';
-import type { Cause, Remedy } from '../explanation.ts';
+import { type Cause, isFault, type Remedy, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { portOrigins } from '../implausible/ports.ts';
 import { borrowedImage } from '../implausible/program.ts';
@@ -64,8 +63,7 @@ function unknownName(service: Service, port: ServicePort, pod: Pod, facts: Facts
   const candidates = declared.map(({ name, containerPort }) => name ?? containerPort);
   const list = declared.map(({ name, containerPort }) => (name ? `${name} (${containerPort})` : containerPort));
   return {
-    id: 'TargetPort',
-    level: 'down',
+    ...rated('TargetPort'),
     summary: `port ${port.port} leads to targetPort ${port.targetPort}, but no pod has a ${port.protocol} port of that name${hint}`,
     evidence: [`${shortName(pod)} declares in its ports: ${some(list, 8) || 'no ports'}`],
     next: "correct targetPort, or the container port's name",
@@ -80,14 +78,12 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
   const target = targetPortIn(pod, port);
   if (target === undefined || protocol === 'SCTP') return undefined;
   const declared = declaredPorts(pod, protocol).map(({ containerPort }) => containerPort);
-  const isYoung = pod.status?.containerStatuses?.some(
-    ({ state }) => since(state?.running?.startedAt, facts) < graceMs.listening,
-  );
+  const ages = pod.status?.containerStatuses?.map(({ state }) => since(state?.running?.startedAt, facts)) ?? [];
+  const rating = rated('TargetPort/closed', Math.min(...ages));
   const leads = `port ${port.port} leads to targetPort ${target}${protocol === 'TCP' ? '' : `/${protocol}`}`;
   const found = {
-    id: 'TargetPort',
-    level: isYoung ? 'waiting' : 'down',
-    summary: `${leads}, where nothing listens${isYoung ? ' yet' : ''}`,
+    ...rating,
+    summary: `${leads}, where nothing listens${isFault(rating) ? '' : ' yet'}`,
     next: 'set targetPort to the port that the program listens on',
   } as const;
 
@@ -147,7 +143,7 @@ function notListening(service: Service, port: ServicePort, pod: Pod, walk: Walk)
   const doubt = isDeclared ? 'which refuses connections on the loopback address' : 'which the pods do not declare';
   return {
     ...found,
-    level: 'will-break',
+    ...rated('TargetPort/unproven'),
     summary: `${leads}, ${doubt}`,
     evidence,
     next: `if nothing listens there, ${found.next}`,

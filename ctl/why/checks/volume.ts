@@ -13,7 +13,7 @@ import {
   provisionedBy,
 } from '../../../daemon/apimachinery/volume-match.ts';
 import { checkMissingVolume, checkReplication } from '../../losses/volume-findings.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { patchCommand } from '../remedies.ts';
 import { allOf, type Check, firstOf } from '../walk.ts';
@@ -45,8 +45,7 @@ const misfitInAnyClass = (volume: PersistentVolume, claim: Claim): string | unde
 
 function retained(volume: PersistentVolume, { metadata: { namespace, name } }: Claim): Cause {
   const found = {
-    id: 'VolumeReleased',
-    level: 'down',
+    ...rated('VolumeReleased'),
     summary: `PersistentVolume ${volume.metadata.name} fits it, but its claimRef still names the deleted claim ${holderOf(volume)}`,
   } as const;
   // Any user can write a claim that fits, or names, another namespace's volume.
@@ -82,8 +81,7 @@ export const checkCandidates: Check<Claim> = (claim, { facts }) => {
   if (own !== undefined) return retained(own, claim);
   const { accessModes, resources } = claim.spec;
   return {
-    id: 'ClaimUnbound',
-    level: 'down',
+    ...rated('ClaimUnbound'),
     summary: 'every PersistentVolume that it could use is taken or does not fit',
     evidence: [
       `it wants ${resources?.requests?.['storage']}, ${accessModes}, class "${classOf(claim)}"`,
@@ -125,8 +123,7 @@ export const checkUnusedVolume: Check<Claim> = (claim, { facts }) => {
   const classes = `the claim has the storageClassName "${classOf(claim)}", and ${name} has "${classOf(meant)}"`;
   const release = meant.spec.claimRef?.uid ? `remove the earlier claim's uid from its claimRef, and ` : '';
   return {
-    level: 'will-break',
-    id: 'VolumeUnused',
+    ...rated('VolumeUnused'),
     summary: `it got a new, empty volume, while PersistentVolume ${name} stays unused`,
     evidence: [classOf(meant) === classOf(claim) ? '' : classes, misfitInAnyClass(meant, claim) ?? ''],
     next: `to use ${name}, ${release}create the claim again with volumeName: ${name}, storageClassName: "${classOf(meant)}" and that volume's size and access modes; first save the new volume's files, which may be deleted with the claim`,
@@ -136,17 +133,17 @@ export const checkUnusedVolume: Check<Claim> = (claim, { facts }) => {
 const checkReleased: Check<PersistentVolume> = (volume) => {
   const { phase, message = '' } = volume.status ?? {};
   if (phase !== 'Released' && phase !== 'Failed') return undefined;
-  const found = { id: 'VolumeReleased', evidence: [message] } as const;
+  const found = { evidence: [message] } as const;
   if (volume.spec.persistentVolumeReclaimPolicy !== 'Retain')
     return {
       ...found,
-      level: phase === 'Failed' || message ? 'down' : 'waiting',
+      ...rated(phase === 'Failed' || message ? 'VolumeReleased' : 'VolumeReleased/reclaiming'),
       summary: `its claim ${holderOf(volume)} is gone, and its storage has not been reclaimed`,
       next: 'bring back its node or its provisioner; or remove the data yourself, and delete the PersistentVolume',
     };
   return {
     ...found,
-    level: 'note',
+    ...rated('VolumeReleased/retained'),
     summary: `its claimRef names the deleted claim ${holderOf(volume)}, so no claim can bind it`,
     next: 'to give its data to a new claim of that name, remove the old uid',
     command: patchCommand(volume, { spec: { claimRef: { uid: null, resourceVersion: null } } }),

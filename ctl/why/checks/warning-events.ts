@@ -6,10 +6,11 @@ import { entriesOf } from '../../../daemon/apimachinery/gateway-api.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Event, PersistentVolumeClaim, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
+import { graceMs } from '../../../daemon/health/rules/progress.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { stepForReason } from '../advice.ts';
-import type { Cause } from '../explanation.ts';
+import { type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { messagePatterns } from '../message-patterns.ts';
 import { withoutSecretValues } from '../secret-values.ts';
@@ -20,8 +21,6 @@ import { isJudgedForIngress } from './ingress-problems.ts';
 const recentMs = 20 * 60_000;
 /** A readiness probe that fails later than this in a pod's life is no part of its start. */
 const startUpMs = 5 * 60_000;
-/** A controller that has retried within this time is still failing. */
-const retryMs = 60_000;
 
 const conditionsOf = (object: KubernetesObject): AnyCondition[] =>
   entriesOf((object as { status?: { conditions?: AnyCondition[] } }).status?.conditions);
@@ -111,10 +110,9 @@ export function checkWarnings(object: KubernetesObject, found: readonly Cause[],
       const times = timesOf(event);
       const agoMs = Math.max(0, facts.now - lastSeen(event));
       const keepsFailing =
-        reason === 'ReconcileFailed' && times > 2 && agoMs < retryMs && lastSeen(event) >= lastEdited(object);
+        reason === 'ReconcileFailed' && times > 2 && agoMs < graceMs.retry && lastSeen(event) >= lastEdited(object);
       const finding: Cause = {
-        level: keepsFailing ? 'down' : 'will-break',
-        id: 'WarningEvent',
+        ...rated(keepsFailing ? 'WarningEvent/keepsFailing' : 'WarningEvent'),
         summary: `${source} reports the warning ${reason}`,
         evidence: [message, `${count(times, 'time')}, last ${humanDuration(agoMs)} ago`],
         ...stepForReason(object, reason, source),

@@ -7,10 +7,9 @@ import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../../da
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { deployments, pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
-import { graceMs } from '../../../daemon/health/rules/progress.ts';
 import { countsOf, hasAllReplicas, isWorkload, troubleOf } from '../../../daemon/health/rules/workloads.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
-import { type Cause, isFault, isMild, isRemark, type Step } from '../explanation.ts';
+import { type Cause, isFault, isMild, isRemark, rated, type Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { commandLikePatch } from '../remedies.ts';
 import { allOf, type Check, findingsOf, firstOf, type Walk } from '../walk.ts';
@@ -86,8 +85,7 @@ const throttled: Check<Workload> = (workload, walk) => {
   const event = walk.facts.events(workload).find((one) => one.reason === 'Throttled' && isRecent(one, walk.facts));
   return (
     event && {
-      id: 'PodFailed',
-      level: 'down',
+      ...rated('PodFailed'),
       summary: 'its new pods fail or are deleted right after they are created',
       evidence: [event.message ?? ''],
       next: "correct its template, or whatever rejects or deletes the pods, such as a node's taint",
@@ -110,8 +108,7 @@ const paused: Check<Deployment> = (deployment, walk) => {
   const { wanted, ready } = countsOf(deployment);
   const holdsChanges = wanted > 0 && (current === undefined || updatedReplicas < replicas);
   return {
-    id: 'RolloutPaused',
-    level: holdsChanges && ready === 0 ? 'down' : 'note',
+    ...rated(holdsChanges && ready === 0 ? 'RolloutPaused/withoutPods' : 'RolloutPaused'),
     summary: `its rollout is paused, so ${holdsChanges ? 'its current template is not rolled out' : 'changes will not be rolled out'}`,
     next: 'resume it',
     command: commandLikePatch(deployment, commandFor(deployment, 'balsactl rollout resume', shortName(deployment)), {
@@ -124,8 +121,7 @@ const noEligibleNode: Check<DaemonSet> = (set) => {
   if (set.status?.observedGeneration !== set.metadata.generation || countsOf(set).wanted > 0) return undefined;
   const selector = labelText(set.spec?.template.spec?.nodeSelector);
   return {
-    id: 'NoEligibleNode',
-    level: 'note',
+    ...rated('NoEligibleNode'),
     summary: `no node matches its ${selector ? `nodeSelector ${selector}` : 'node affinity'} and tolerations`,
     next: 'if it should run, label a node or correct the template',
     command: editCommand(set),
@@ -167,7 +163,7 @@ function stuck(deployment: Deployment, found: readonly Cause[], walk: Walk): Cau
     : 'its rollout is not complete: pods of an earlier revision still run';
   const ofPods = hasFault ? [] : found.filter((one) => !isRemark(one));
   const evidence = ofPods.flatMap((one) => [`a pod: ${one.summary}`, ...(one.evidence ?? [])]);
-  return [{ id: 'RolloutStuck', level: hasFault ? 'note' : 'down', summary, evidence, next, command }];
+  return [{ ...rated(hasFault ? 'RolloutStuck/byFault' : 'RolloutStuck'), summary, evidence, next, command }];
 }
 
 function isRolledOut(workload: Workload): boolean {
@@ -182,7 +178,7 @@ function isRolledOut(workload: Workload): boolean {
 /** A rollout that no pod holds up is in progress, but not for ever. A Deployment has a deadline of its own. */
 function rollingOut(workload: Workload, walk: Walk): Cause {
   const { minReadySeconds = 0 } = workload.spec ?? {};
-  const found = { id: 'RolloutStuck', level: 'down' } as const;
+  const found = rated('RolloutStuck');
   if (minReadySeconds >= 1_000 && workload.kind !== 'ReplicaSet') {
     const summary = `its minReadySeconds of ${minReadySeconds} makes each new pod wait ${humanDuration(minReadySeconds * 1000)}`;
     return { ...found, summary, next: 'if milliseconds were meant, lower it', command: editCommand(workload) };
@@ -191,8 +187,8 @@ function rollingOut(workload: Workload, walk: Walk): Cause {
     ({ status }) => status?.conditions?.map((one) => Date.parse(one.lastTransitionTime ?? '') || 0) ?? [],
   );
   const stillMs = walk.facts.now - Math.max(lastEdited(workload) || walk.facts.now, ...moves) - minReadySeconds * 1000;
-  if (stillMs < graceMs.rollout || !/^(StatefulSet|DaemonSet)$/.test(workload.kind ?? ''))
-    return { id: 'RollingOut', level: 'waiting', summary: 'its pods are being created or replaced' };
+  if (!isFault(rated('RolloutStuck/still', stillMs)) || !/^(StatefulSet|DaemonSet)$/.test(workload.kind ?? ''))
+    return { ...rated('RollingOut'), summary: 'its pods are being created or replaced' };
   return {
     ...found,
     summary: `its rollout has made no progress for ${humanDuration(stillMs)}, and no pod shows why`,
@@ -223,7 +219,7 @@ export function checkHealth(object: KubernetesObject, found: readonly Cause[], w
   const summary = owned && troubleOf(object, owned, walk.facts.now)?.message;
   const command = commandFor(object, 'balsactl describe', shortName(object));
   const next = 'check that the controllers run, and read its events';
-  return summary ? [{ id: 'CreateFailed', level: 'down', summary, next, command }] : [];
+  return summary ? [{ ...rated('CreateFailed'), summary, next, command }] : [];
 }
 
 export const checkReplicaSet = withProgress(allOf<ReplicaSet>(setCannotCreate, checkPods, throttled));

@@ -1,22 +1,13 @@
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
-import type { Level } from '../../../daemon/health/finding.ts';
-import type { Cause, CauseId } from '../explanation.ts';
+import { levelOfDoubt, type Weight } from '../../../daemon/health/rules/levels.ts';
+import { type Cause, type CauseId, rated } from '../explanation.ts';
 import type { Setting } from '../settings/settings.ts';
 import type { Suspicion, Walk } from '../walk.ts';
 
 /** Something in a spec that does not fit what the cluster holds. */
 export interface Doubt {
-  /**
-   * | weight | while the application works | when it fails |
-   * |---|---|---|
-   * | `proven` | a cause | a cause |
-   * | `odd` | a warning | a cause |
-   * | `likely` | not said | a cause |
-   * | `remarkable` | a note | a note |
-   * | `possible` | not said | a candidate, unless a cause is found |
-   */
-  readonly weight: 'proven' | 'odd' | 'likely' | 'remarkable' | 'possible';
+  readonly weight: Weight;
   /** Default: `Implausible`. */
   readonly id?: CauseId;
   readonly summary: string;
@@ -43,12 +34,6 @@ export type Inspection = (inspected: Inspected) => Doubts;
 
 export const logged = (line: string | undefined): string | undefined => line && `it logged: ${line}`;
 
-function levelOf({ weight }: Doubt, suspicion: Suspicion | undefined): Level | undefined {
-  if (weight === 'remarkable') return 'note';
-  if (weight === 'proven' || (suspicion === 'down' && weight !== 'possible')) return 'down';
-  return weight === 'odd' || (weight === 'likely' && suspicion) ? 'will-break' : undefined;
-}
-
 const maxCandidates = 6;
 
 /** `stepFor` gives the command for a doubt's next step. */
@@ -59,7 +44,7 @@ export function findingsFor(
 ): Cause[] {
   const findings = doubts.flatMap((doubt): Cause[] => {
     const { id = 'Implausible', summary, missing, evidence = [] } = doubt;
-    const level = levelOf(doubt, suspicion);
+    const level = levelOfDoubt(doubt.weight, suspicion);
     return level
       ? [{ id, level, summary, missing, evidence: evidence.flatMap((line) => line ?? []), ...stepFor(doubt) }]
       : [];
@@ -67,5 +52,5 @@ export function findingsFor(
   const candidates = [...new Set(doubts.filter(({ weight }) => weight === 'possible').map(({ summary }) => summary))];
   if (suspicion === undefined || candidates.length === 0) return findings;
   const summary = 'these settings may have a part in the failure';
-  return [...findings, { id: 'Candidates', level: 'note', summary, evidence: candidates.slice(0, maxCandidates) }];
+  return [...findings, { ...rated('Candidates'), summary, evidence: candidates.slice(0, maxCandidates) }];
 }

@@ -6,7 +6,7 @@ import type { Container, Pod } from '../../../daemon/apimachinery/types/core-v1.
 import { checkDependencies } from '../checks/dependencies.ts';
 import { changeTemplate } from '../checks/pod-owner.ts';
 import { checkReferences } from '../checks/pod-references.ts';
-import { asWarning, type Cause, isFault, isSymptom, isTrouble, type Step } from '../explanation.ts';
+import { asAwaited, asWarning, type Cause, isFault, isSymptom, isTrouble, rated, type Step } from '../explanation.ts';
 import { complaintsOf, shapeOf } from '../settings/log-errors.ts';
 import { settingsOf } from '../settings/settings.ts';
 import { type Check, findingsOf, type Suspicion, type Walk } from '../walk.ts';
@@ -72,8 +72,8 @@ function inspect(pod: Pod, containers: readonly Container[], suspicion: Suspicio
 
 /** An init container that waits is no cause of its own beside what it waits for, and may wait for as long as that is starting. */
 function afterDependencies(starting: Cause, others: readonly Cause[]): Cause {
-  if (others.some(isFault)) return { id: 'InitWaits', level: 'note', summary: starting.summary };
-  return others.some(({ level }) => level === 'waiting') ? { ...starting, level: 'waiting' } : starting;
+  if (others.some(isFault)) return { ...rated('InitWaits'), summary: starting.summary };
+  return others.some(({ level }) => level === 'waiting') ? asAwaited(starting) : starting;
 }
 
 /** Adds to the findings of `check`. A pod that fails in a way that `check` cannot explain is looked at more closely. */
@@ -96,7 +96,7 @@ export const withPlausibility =
       if (one.fromLog && quoted.includes(shapeOf(logged(one.fromLog.line.trim()) ?? '')))
         return one.fromLog.unexplained;
       // A subPath that mounts an empty directory is harmless only while the container works.
-      return fails && one.id === 'MissingKey' ? { ...one, level: 'down' } : one;
+      return fails && one.id === 'MissingKey' ? { ...one, ...rated('MissingKey') } : one;
     });
     // The kubelet has said the same of a container that cannot start, and a cause says more than the error that it leads to.
     const isSaid = (one: Cause): boolean =>

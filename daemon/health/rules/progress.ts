@@ -3,42 +3,51 @@ import { diagnosisOf, stableMs, startedAfterMs } from '../../apimachinery/balsa/
 import { findCondition } from '../../apimachinery/conditions.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { timeOf } from '../../apimachinery/time.ts';
-import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
-import type { Level } from '../finding.ts';
+import type { ContainerStateTerminated, ContainerStatus, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
 
 /** How long a pod may take to start, beyond what its probes allow, or to stop, beyond its grace period. */
 export const podGraceMs = 30_000;
 /** How long a pod may pull its images and run its init containers, or warm up while other replicas serve. */
 export const startingMs = 600_000;
 
-/** How long other things may take before that is a fault. */
+/** How long other things may take. `levels.ts` has the times of single causes. */
 export const graceMs = {
-  /** A claim, for a volume that exists or that Balsa makes. */
-  binding: 5_000,
-  /** A claim, for a volume of another provisioner. */
-  provisioning: 60_000,
-  /** The first event about a certificate: the leader batches changes. */
-  order: 10_000,
   /** A controller, to remove its finalizer or an empty namespace. */
   finalizing: 5_000,
-  /** A load balancer that says nothing. */
-  address: 60_000,
-  /** A container without a readiness probe, which is ready at once, to listen. */
-  listening: 10_000,
-  /** A rollout without progress, as a Deployment's default progressDeadlineSeconds. */
-  rollout: 600_000,
-  /** A pending Helm release: twice helm's default timeout. */
-  release: 600_000,
+  /** helm, to go on once its hooks have ended and its pods are ready. */
+  helm: 45_000,
+  /** A controller manager, to renew its Lease: longer than a change of leader takes. */
+  lease: 60_000,
+  /** A controller that still fails, to try again. */
+  retry: 60_000,
 } as const;
 
-export const levelAfter = (waitedMs: number, limitMs: number): Level => (waitedMs < limitMs ? 'waiting' : 'down');
+/** The time from a container's start until a probe that never succeeds has failed often enough. */
+export const allowanceMs = ({ initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 }: Probe): number =>
+  (initialDelaySeconds + periodSeconds * failureThreshold) * 1000;
+
+/** How long a container may run without passing this probe. */
+export const probeGraceMs = (probe: Probe = {}): number =>
+  Math.max(startedAfterMs, Math.min(allowanceMs(probe), (probe.initialDelaySeconds ?? 0) * 1000 + stableMs));
+
+const durationOf = (run: ContainerStateTerminated | undefined): number =>
+  Date.parse(run?.finishedAt ?? '') - Date.parse(run?.startedAt ?? '') || 0;
+
+/** A container that runs again has to get further than its last run before it counts as recovered. */
+export const isUnproven = ({ state, lastState }: ContainerStatus, now: number): boolean =>
+  now - (timeOf(state?.running?.startedAt) || now) < Math.max(startedAfterMs, 1.5 * durationOf(lastState?.terminated));
+
+/** Whether a running container is in a crash loop. The kubelet counts the crashes of one that was ready for a while. */
+export const isLooping = (status: ContainerStatus, now: number): boolean =>
+  status.restartCount >= 2 &&
+  durationOf(status.lastState?.terminated) < (status.ready ? startedAfterMs : stableMs) &&
+  isUnproven(status, now);
 
 /** Whether the container's last run had started, and its end is not one of a series: it is the first, or the run was long. */
 export function hasFailedOnce({ state, lastState, restartCount }: ContainerStatus): boolean {
   const run = state?.terminated ?? lastState?.terminated;
-  const lastedMs = Date.parse(run?.finishedAt ?? '') - Date.parse(run?.startedAt ?? '');
   const isFirst = restartCount <= (state?.running ? 1 : 0);
-  return lastedMs >= (isFirst ? startedAfterMs : stableMs);
+  return durationOf(run) >= (isFirst ? startedAfterMs : stableMs);
 }
 
 /** Whether the container has just failed once, and the kubelet is about to start it again. */
