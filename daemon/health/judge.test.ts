@@ -7,11 +7,14 @@ const members = ['a', 'b', 'c'].map((name, index) => ({ name, id: BigInt(index +
 const row = (server, name, state, cause, more = {}) => ({ server, name, state, message: cause, cause, ...more });
 const nothing = { problems: [], unseen: [] };
 
-function verdictOn(rows, { silent = '', failingChecks = [], errors = {}, ofObjects = nothing, silences = [] } = {}) {
+function verdictOn(
+  rows,
+  { silent = '', failingChecks = [], errors = {}, faults = {}, ofObjects = nothing, silences = [] } = {},
+) {
   const of = (name) => rows.filter(({ server }) => server === name);
   const nodes = [{ name: 'agent', ready: true, problems: [], componentReport: { total: 1, components: of('agent') } }];
   const answerOf = ({ id, name }) => ({
-    store: { leaderId: 1n, memberId: id, errors: errors[name] ?? [] },
+    store: { leaderId: 1n, memberId: id, errors: errors[name] ?? [], faults: faults[name] ?? [] },
     members,
     nodes,
     silences,
@@ -40,7 +43,10 @@ t.test('a server with a failing disk is one problem, whether it answers or not',
 
 t.test('the full disk of a server that was not asked is named, and an alarm of all is one problem', async (t) => {
   const [alarm, full] = ['memberID:1 alarm:NOSPACE ', "the server's disk is full: free space or inodes on /a"];
-  const problems = problemsWith([], { errors: { a: [alarm], b: [alarm, full], c: [alarm] } });
+  const problems = problemsWith([], {
+    errors: { a: [alarm], b: [alarm, full], c: [alarm] },
+    faults: { b: ['DiskFull'] },
+  });
   t.strictSame(Object.fromEntries(problems.map(({ id, cause }) => [id, cause])), {
     store: 'the store has reached its quota (alarm NOSPACE)',
     'store/b': "the server's disk is full: free space or inodes on it, and writes resume by themselves",

@@ -11,10 +11,12 @@ import { diagnosisText, remedyStep, unexplained } from './diagnosis.ts';
 import { withRegistryService } from './node-clients.ts';
 import { changeTemplate } from './pod-owner.ts';
 
-const absentPullSecrets = ({ metadata, spec }: Pod, facts: Facts): string[] =>
-  (spec.imagePullSecrets ?? [])
-    .map(({ name = '' }) => name)
-    .filter((name) => facts.get(resources.secrets, metadata.namespace, name, { quiet: true }) === null);
+const strayPullSecrets = ({ metadata, spec }: Pod, facts: Facts): string[] =>
+  (spec.imagePullSecrets ?? []).flatMap(({ name = '' }) =>
+    facts.get(resources.secrets, metadata.namespace, name, { quiet: true }) === null
+      ? inOtherNamespaces(facts, resources.secrets, name)
+      : [],
+  );
 
 export const imagePull: Check<Subject> = (subject, walk) => {
   const { pod, spec, status, title } = subject;
@@ -24,18 +26,14 @@ export const imagePull: Check<Subject> = (subject, walk) => {
   const said = told ? message : (eventOf(subject, walk, 'Failed', messagePatterns.pull.event)?.message ?? message);
   const error = said.replace(messagePatterns.pull.beforeError, '');
   const secrets = walk.facts.events(pod).find((event) => event.reason === 'FailedToRetrieveImagePullSecret');
-  const absent = absentPullSecrets(pod, walk.facts);
-  const strays = absent.flatMap((name) => inOtherNamespaces(walk.facts, resources.secrets, name));
-  const evidence = [error, secrets?.message ?? '', ...strays];
+  const evidence = [error, secrets?.message ?? '', ...strayPullSecrets(pod, walk.facts)];
   const found = { ...rated('ImagePull'), evidence };
   const diagnosis = diagnosisOf(pod, 'StartFailed', spec.name);
   const summary = `${title} cannot get its image ${spec.image}`;
   const next = `${unexplained}: name an image that it can pull, or load it with balsactl image import`;
   if (diagnosis === undefined) return { ...found, summary, ...changeTemplate(pod, walk, next) };
   const detail = diagnosis.field === 'image' ? `: ${diagnosis.finding}` : ` ${diagnosisText(diagnosis, pod, spec)}`;
-  const missing =
-    absent[0] && diagnosis.field.includes('imagePullSecrets') ? { kind: 'Secret', name: absent[0] } : undefined;
-  const pull = { ...found, missing, summary: summary + detail, ...remedyStep(diagnosis, pod, walk) };
+  const pull = { ...found, summary: summary + detail, ...remedyStep(diagnosis, pod, walk) };
   const hasNoAnswer = diagnosis.reason === 'RegistryUnreachable' || diagnosis.reason === 'PullFailed';
   return hasNoAnswer ? withRegistryService(pull, spec.image ?? '', pod, walk) : pull;
 };
