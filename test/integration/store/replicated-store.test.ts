@@ -167,6 +167,7 @@ t.test('a follower that a full disk has left behind says so without being read, 
   const large = { key: Buffer.from('large'), value: randomBytes(1024 * 1024) };
   for (let count = 0; count < 16; count++) await retried(() => leader.put(large));
   t.match(await eventually('its problem', () => running.problem()), /answers no reads.*disk is full/);
+  t.strictSame(running.faults(), ['DiskFull', 'ReadsStalled']);
   const withProblem = cluster.members.filter((member) => member.running!.problem() !== undefined);
   t.equal(withProblem.length, 1, 'the others serve');
 
