@@ -86,7 +86,9 @@ t.test('all help fits the terminal', async (t) => {
 t.test('balsad --help shows twenty options, and --help-all the others too', async (t) => {
   const flagsOf = async (line: string) => (await atBalsad(line)).printed.match(/(?<=^ {2})--(?!help)[\w-]+/gm);
   t.equal((await flagsOf('--help'))?.length, 20);
-  const all = balsad.options.map(({ long }) => long).filter((flag) => flag !== '--help-all' && flag !== '--version');
+  // `--join-port` is only refused.
+  const unlisted = ['--help-all', '--version', '--join-port'];
+  const all = balsad.options.map(({ long }) => long).filter((flag) => !unlisted.includes(flag));
   t.strictSame((await flagsOf('--help-all'))?.sort(), all.sort());
   t.match((await atBalsactl('install --help-all')).printed, /^ {2}--oidc-client-id/m);
   for (const line of ['help agent', 'agent --help']) t.match((await atBalsad(line)).printed, /^Usage: balsad agent/);

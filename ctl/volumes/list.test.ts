@@ -50,7 +50,7 @@ t.test(
       'pvc-slow Pending x/a Delete slow /v/pvc-slow_x_a 1Gi <unknown> <unknown> <none>',
       '',
     ]);
-    t.match(warnings, /may not list nodes\n.*on old is unknown: .*volumes.*\n/);
+    t.match(warnings, /may not list nodes\n.*on old is unknown: its report is malformed\n/);
     t.match(warnings, /\nWarning: some volumes on slow are not counted yet: ask again\n$/);
   },
 );

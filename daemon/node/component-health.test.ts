@@ -20,7 +20,7 @@ const seenThrough = {
   'nothing runs after its start': `network-guard pod-guard runtime-change kubelet-link disabled-parts secrets-encryption quorum online
     applied-settings settings-served plugin-clients cluster-defaults network-encryption leader leader-requests disabled-objects
     control-access checkpoint-off access addresses agent-online disabled-network network-record haproxy-off node
-    restart-heartbeat restart-heartbeat-off health`,
+    restart-heartbeat restart-heartbeat-off health backup-cache`,
   'its loops, informers or retries': `server-list certificate-changes migrations leader-leases scheduler informers server-labels
     volume-operations node-loss leader-suspicions controllers foreign-mirror-pods unserved-ingresses load-balancer dns-config dns-metrics
     dns-service node-load-balancer agent-server-list api-relay reachability announcer ingress gateway`,
