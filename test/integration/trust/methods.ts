@@ -39,8 +39,10 @@ export const methods = await methodsIn({ 'balsa/control/v1': controlPort, 'balsa
 /** A client for the methods that have this port. The API's port leads to the join API only by the TLS server name. */
 export function clientAt({ host, ca }: Server, port: number, pair: Credential['pair']): Client {
   const [root, key, cert] = [ca, pair?.key, pair?.cert].map((pem) => (pem ? Buffer.from(pem) : null));
+  // The store's certificates name the host. With a wrong name, each call would fail and look like a refusal.
+  const name = port === controlPort || port === defaultApiPort ? controlServerName : host;
   const tls = credentials.createSsl(root, key, cert, {
-    checkServerIdentity: (_, certificate) => checkServerIdentity(controlServerName, certificate),
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
   });
   return new Client(`${host}:${port}`, tls, {
     'grpc.ssl_target_name_override': port === defaultApiPort ? serverNameFor('join') : controlServerName,
