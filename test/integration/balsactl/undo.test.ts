@@ -332,5 +332,5 @@ t.test('history that is gone restores nothing', async (t) => {
 t.test('get prints every digit of a 64-bit integer', async (t) => {
   await cluster.apply(object('example.com/v1/Widget', 'long', { spec: { id: 9007199254740993n } }));
   for (const format of ['yaml', 'json', 'jsonpath={.spec.id}'])
-    t.match((await balsactl(`get widget long -o ${format}`)).out, '9007199254740993', format);
+    t.match((await balsactl(`get widget long -o ${format}`)).out, /(id"?: |^)9007199254740993\b/, format);
 });

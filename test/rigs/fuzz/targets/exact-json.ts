@@ -8,6 +8,8 @@ export const seeds = [
   '{"a":[9007199254740993,-9223372036854775808,1.0,1e400],"b":"1234567890123456789\\"","c":null}',
 ].map((text) => Buffer.from(text));
 
+const roundedText = (value: unknown): string => JSON.stringify(JSON.parse(stringifyExact(value)));
+
 /** Rounded, the exact value is what `JSON.parse` returns, and what that refuses is refused with a reason. */
 export function fuzz(data: Buffer): void {
   const text = data.toString();
@@ -20,6 +22,6 @@ export function fuzz(data: Buffer): void {
     );
     return;
   }
-  strictEqual(JSON.stringify(JSON.parse(stringifyExact(parseExact(text)))), rounded);
-  strictEqual(JSON.stringify(plainNumbers(parseWritten(text))), rounded);
+  strictEqual(roundedText(parseExact(text)), rounded);
+  strictEqual(roundedText(plainNumbers(parseWritten(text))), rounded);
 }
