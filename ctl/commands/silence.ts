@@ -21,8 +21,8 @@ interface SilenceFlags extends OutputFlags {
 /** A silence for a mistyped ID would silence nothing, so a problem that does not exist needs an explicit level. */
 async function presentLevelOf(program: Command, id: string): Promise<ProblemLevel> {
   const { problems, silenced } = await withServer(program, async (client) => {
-    const { reply, answers } = await askCluster(client, program.opts<ConnectionFlags>());
-    return findProblems({ now: serverTime(), reply, answers });
+    const answered = await askCluster(client, program.opts<ConnectionFlags>());
+    return findProblems({ ...answered, now: serverTime() });
   });
   const all = [...problems, ...silenced];
   const level = all.find((problem) => problem.id === id)?.level;

@@ -164,7 +164,7 @@ export function addStatus(program: Command): void {
     .option('--no-causes', "leave out the causes, which can quote pods' logs")
     .action((flags: { output?: string; causes: boolean }) => {
       return withServer(program, async (client) => {
-        const { reply, answers, missing, decisions, replicatedVolumes, failover } = await withDetails(
+        const { reply, answers, silentNodes, missing, decisions, replicatedVolumes, failover } = await withDetails(
           () => askCluster(client, program.opts<ConnectionFlags>()),
           async ({ reply }) => ({
             missing: reply.apiError === '' ? await missingVolumes(client) : [],
@@ -175,7 +175,7 @@ export function addStatus(program: Command): void {
         );
         const components = clusterComponents(reply, answers);
         const causes = flags.causes ? await findCauses(client, reply) : noCauses;
-        const facts = { now: serverTime(), reply, answers };
+        const facts = { now: serverTime(), reply, answers, silentNodes };
         const verdict = findProblems(facts);
         const { problems } = verdict;
         process.stdout.write(

@@ -123,7 +123,7 @@ t.test('why warns of a volume with one copy, and blames one that waits', async (
     });
     return walkFrom(pod, checkObject, facts).map(({ id, level }) => `${id} ${level}`);
   };
-  const pending = { ...appPod(withClaim), status: { phase: 'Pending' } };
+  const pending = { ...appPod(withClaim), status: { phase: 'Pending', startTime: new Date().toISOString() } };
   t.strictSame(causesOf(appPod(withClaim), { b: 'Current', a: 'Current' }), []);
   t.strictSame(causesOf(appPod(withClaim), { b: 'Current' }), ['VolumeReplication will-break']);
   t.strictSame(causesOf(appPod(withClaim), both, suspended), ['VolumeReplication will-break'], 'it is paused');
@@ -131,8 +131,8 @@ t.test('why warns of a volume with one copy, and blames one that waits', async (
   t.strictSame(causesOf(pending, { b: 'Disputed' }), ['VolumeReplication down']);
 });
 
-t.test('a paused volume is a wait that warns', async (t) => {
-  const volume = reportedVolume(both, suspended);
+t.test('a volume whose second copy catches up is a wait that warns', async (t) => {
+  const volume = reportedVolume({ b: 'Current', a: 'Outdated' }, { b: deviceWith({ connection: 'Syncing' }) });
   const causes = walkFrom(volume, checkReplication, thoroughFacts(cluster));
   const answer = conclude(
     { object: { name: 'data' }, state: '', causes, checked: [], notChecked: [] },

@@ -25,5 +25,6 @@ export function checkReplication(volume: PersistentVolume, { facts }: { readonly
     summary: `the volume ${verdictText(health)}`,
     evidence: health.copies.map(copyLine),
     next: health.next,
+    isUsable: health.state !== 'Paused' && health.state !== 'Waiting',
   } as const;
 }

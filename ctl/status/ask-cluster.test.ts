@@ -21,7 +21,8 @@ t.test('a server or an agent that does not answer is not ready, nor are its pods
     },
   };
 
-  const { reply } = await askCluster(client, {});
+  const { reply, silentNodes } = await askCluster(client, {});
+  t.strictSame([...silentNodes], ['server', 'hung', 'refused-server']);
   t.strictSame(
     reply.nodes.filter(({ ready }) => ready).map(({ name }) => name),
     ['well', 'refused', 'well-firewalled'],

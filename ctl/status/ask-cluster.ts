@@ -1,5 +1,6 @@
 // A Node looks well for some seconds after its machine has died, so `balsactl status` asks the nodes themselves.
 
+import type { ServerFacts } from '../../daemon/health/rule.ts';
 import { noAnswer } from '../../daemon/health/rules/nodes.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
 import { nodeLossCondition } from '../../daemon/node-loss/rules/node-loss.ts';
@@ -41,10 +42,7 @@ async function askKubelets(client: ControlClient, reply: StatusResponse): Promis
 }
 
 /** Returns the cluster's status, in which a node that does not answer is not ready, and each server's own status. */
-export async function askCluster(
-  client: ControlClient,
-  flags: ConnectionFlags,
-): Promise<{ reply: StatusResponse; answers: ReadonlyMap<bigint, StatusResponse> }> {
+export async function askCluster(client: ControlClient, flags: ConnectionFlags): Promise<Omit<ServerFacts, 'now'>> {
   const reply = await client.status({});
   const [answers, kubelets] = await Promise.all([askMembers(flags, reply), askKubelets(client, reply)]);
 
@@ -56,12 +54,13 @@ export async function askCluster(
     return !answers.has(member.id) && kubelets.has(name) && kubelets.get(name) !== 'healthy';
   }
 
-  for (const node of reply.nodes.filter(({ name }) => isSilent(name))) {
+  const silent = reply.nodes.filter(({ name }) => isSilent(name));
+  for (const node of silent) {
     reply.podsReady -= node.podsReady ?? 0;
     node.problems.unshift({ type: nodeLossCondition, isFault: true, message: noAnswer });
     Object.assign(node, { ready: false, reason: noAnswer, podsReady: 0, componentReport: undefined });
   }
-  return { reply, answers };
+  return { reply, answers, silentNodes: new Set(silent.map(({ name }) => name)) };
 }
 
 /** Adds details from the API to a status. If the quorum is lost in between, a second status says so, and needs no details. */

@@ -44,6 +44,8 @@ export interface Cause extends Finding {
   readonly id: CauseId;
   /** On a symptom: its summary also says what leads to it, so no candidates are listed beside it. */
   readonly isExplained?: true;
+  /** On a volume's cause: pods can use the volume in spite of it. */
+  readonly isUsable?: boolean;
   /** On a warning: the summary of the fault that it would become. */
   readonly foretells?: string;
   /** The object whose absence is the cause. No spec names a RoleBinding, so `name` is then that of the account to bind. */

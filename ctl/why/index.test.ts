@@ -290,7 +290,7 @@ t.test("a start is explained by the node's diagnosis, and never by the runtime's
 
 t.test('a probe is waited for only while waiting can help', async (t) => {
   const young = { ready: false, started: false, state: runningFor(20) };
-  const startupProbe = { httpGet: { path: '/helthz', port: 80 }, failureThreshold: 3000 };
+  const startupProbe = { httpGet: { path: '/helthz', port: 80 }, failureThreshold: 60, periodSeconds: 10 };
   const failing = (reason, key) => reporting('ProbeFailed', reason, `startupProbe.httpGet.${key}`);
   t.equal(causeOf(young, { startupProbe }, failing('ConnectionRefused', 'port')), undefined);
   t.equal(causeOf(young, { startupProbe }, failing('PathNotFound', 'path')), undefined);

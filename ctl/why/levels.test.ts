@@ -2,8 +2,10 @@
 import t from 'tap';
 import { componentsAnnotation } from '../../daemon/apimachinery/balsa/component-report.ts';
 import { judgeObjects } from '../../daemon/health/judge.ts';
+import { objectRules } from '../../daemon/health/rules/index.ts';
 import { podRule } from '../../daemon/health/rules/workloads.ts';
 import { listOf } from '../../daemon/health/testing/objects.ts';
+import { deviceWith, reportedVolume } from '../../daemon/volumes/replication/rules/testing/reported-volume.ts';
 import { standingOf } from './checks/health-rules.ts';
 import { openWarnings } from './checks/warning-events.ts';
 import { conclude, ranked } from './conclusion.ts';
@@ -166,5 +168,76 @@ t.test('the verdicts', async (t) => {
     const found = { object: nameOf(start), state: '', causes, checked: [], notChecked: [] };
     const { verdict, level = '' } = conclude(found, standingOf(start, causes, facts), false);
     t.equal(`${verdict} ${level}`.trim(), expected, name);
+  }
+});
+
+const probed = (seconds, probes, container = {}) => {
+  const one = pod('Running', { running: { startedAt: ago(seconds) } });
+  one.spec.containers = [{ name: 'main', ...probes }];
+  Object.assign(one.status.containerStatuses[0], container);
+  return one;
+};
+const every = (periodSeconds, failureThreshold = 3) => ({
+  exec: { command: ['true'] },
+  periodSeconds,
+  failureThreshold,
+});
+const crashedAtOnce = { restartCount: 1, lastState: { terminated: { reason: 'Error', exitCode: 1 } } };
+const pending = (...conditions) =>
+  object('v1', 'Pod', { nodeName: 'n', containers: [] }, { phase: 'Pending', conditions });
+const behindGate = (seconds) => {
+  const one = probed(seconds, {}, { ready: true });
+  one.spec.readinessGates = [{ conditionType: 'registered' }];
+  one.status.conditions = [{ type: 'ContainersReady', status: 'True', lastTransitionTime: ago(1) }];
+  return one;
+};
+const withoutMetrics = (seconds) => {
+  const conditions = [{ type: 'ScalingActive', status: 'False', lastTransitionTime: ago(seconds) }];
+  return object('autoscaling/v2', 'HorizontalPodAutoscaler', { scaleTargetRef: {} }, { conditions });
+};
+const skipping = (seconds) => {
+  const run = object('batch/v1', 'Job', job.spec, {}, 'CronJob');
+  run.metadata.creationTimestamp = ago(seconds);
+  const spec = { schedule: '* * * * *', concurrencyPolicy: 'Forbid', jobTemplate: { spec: job.spec } };
+  const cronJob = object('batch/v1', 'CronJob', spec, { active: [{ uid: 'Job' }] });
+  const event = object('v1', 'Event');
+  Object.assign(event, { reason: 'JobAlreadyActive', involvedObject: { uid: 'CronJob' }, lastTimestamp: ago(1) });
+  const pods = [pod('Running', { running: { startedAt: ago(120) } }, 'Job')];
+  return [cronJob, { jobs: [run], pods, events: [event] }];
+};
+const replicated = (states, device = {}) => [
+  reportedVolume(states, { b: deviceWith(device) }),
+  { nodes: ['a', 'b'].map((name) => ({ ...node('2'), metadata: { name } })) },
+];
+
+/** The object, the others, and the level of its problem. */
+const agreements = {
+  'a volume is protected': [...replicated({ b: 'Current', a: 'Current' }), undefined],
+  'it is syncing': [...replicated({ b: 'Current', a: 'Outdated' }, { connection: 'Syncing' }), undefined],
+  'it is degraded': [...replicated({ b: 'Current' }), 'down'],
+  'it is paused': [...replicated({ b: 'Current', a: 'Current' }, { isSuspended: true }), 'down'],
+  'a quick probe has failed for 20 s': [probed(20, { readinessProbe: every(1) }), {}, undefined],
+  'a slow probe has failed for 40 s': [probed(40, { readinessProbe: every(60) }), {}, 'down'],
+  'a startup probe allows 20 minutes': [probed(900, { startupProbe: every(10, 120) }), {}, undefined],
+  'they are over': [probed(1300, { startupProbe: every(10, 120) }), {}, 'down'],
+  'a container is unready after a crash': [probed(5, { readinessProbe: every(10) }, crashedAtOnce), {}, 'down'],
+  'a pod has had no sandbox for two minutes': [pending(), {}, 'down'],
+  'it pulls its image': [pending({ type: 'PodReadyToStartContainers', status: 'True' }), {}, undefined],
+  'a new pod waits for its readiness gate': [behindGate(20), {}, undefined],
+  'an older one does': [behindGate(40), {}, 'down'],
+  'an autoscaler has no metrics yet': [withoutMetrics(60), {}, undefined],
+  'it gets none': [withoutMetrics(400), {}, 'will-break'],
+  'a run outlasts the interval of its CronJob': [...skipping(120), undefined],
+  'it hangs': [...skipping(86_400), 'will-break'],
+};
+
+t.test('status and why agree on whether something is wrong, and how badly', async (t) => {
+  for (const [name, [start, held, expected]] of Object.entries(agreements)) {
+    const all = listOf([start, ...Object.values(held).flat()]);
+    const { problems, unseen } = await judgeObjects(all, now, undefined, objectRules);
+    const facts = thoroughFacts(held, { now });
+    const { level } = standingOf(start, walkFrom(start, checkObject, facts), facts);
+    const ofWhy = level === 'waiting' || level === 'note' ? undefined : level;
+    t.strictSame([problems[0]?.level, ofWhy, unseen], [expected, expected, []], name);
   }
 });

@@ -44,6 +44,8 @@ export interface ServerFacts {
   readonly reply: StatusResponse;
   /** By member ID: the status of each server that has answered, also the one of `reply`. */
   readonly answers: ReadonlyMap<bigint, StatusResponse>;
+  /** The nodes that `balsactl status` has asked in vain. */
+  readonly silentNodes?: ReadonlySet<string>;
 }
 
 /** Judges what the servers say of themselves. It runs in `balsactl status` and on the leader. */

@@ -3,7 +3,8 @@ import type { KubernetesObject, Resource } from '../../../daemon/apimachinery/re
 import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { HorizontalPodAutoscaler } from '../../../daemon/apimachinery/types/autoscaling-v2.ts';
 import { deployments, pods, replicasets, statefulsets } from '../../../daemon/apimachinery/types/resources.ts';
-import { type Cause, rated } from '../explanation.ts';
+import { mayBeScaling } from '../../../daemon/health/rules/autoscalers.ts';
+import { asAwaited, type Cause, rated } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { didYouMean, namesOf } from '../near-miss.ts';
 import type { Check } from '../walk.ts';
@@ -39,13 +40,15 @@ function foreignPods(target: Deployment, facts: Facts): Cause[] {
 
 export const checkAutoscaler: Check<HorizontalPodAutoscaler> = (scaler, { facts, follow }) => {
   const { namespace } = scaler.metadata;
-  const { kind, name = '' } = scaler.spec?.scaleTargetRef ?? {};
+  const { apiVersion = '', kind = '', name = '' } = scaler.spec?.scaleTargetRef ?? {};
   const resource = scalable.find((one) => one.kind === kind);
   const target = resource && facts.get(resource, namespace, name, { optional: true });
+  // No waiting helps with a kind that the cluster does not serve.
+  const isEarly = (): boolean => mayBeScaling(scaler, facts.now) && facts.resourceOf(apiVersion, kind) !== null;
   if (resource === undefined || target !== null)
     return [
       ...(target ? [...follow(target), ...foreignPods(target as Deployment, facts)] : []),
-      ...checkConditions(scaler),
+      ...checkConditions(scaler).map((found) => (isEarly() ? asAwaited(found) : found)),
       ...atLimit(scaler),
     ];
   const names = namesOf(facts, resource, namespace);

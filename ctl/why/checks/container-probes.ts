@@ -8,7 +8,7 @@ import {
 import { humanDuration } from '../../../daemon/apimachinery/duration.ts';
 import type { ContainerStateTerminated } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
-import { allowanceMs, isUnproven, isWarmingUp, probeGraceMs } from '../../../daemon/health/rules/progress.ts';
+import { isUnproven, isWarmingUp } from '../../../daemon/health/rules/progress.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { asAwaited, type Case, type Cause, rated, type Step } from '../explanation.ts';
 import { messagePatterns } from '../message-patterns.ts';
@@ -18,8 +18,9 @@ import { age, since, some } from '../words.ts';
 import { limitAtEnd, withLimit, withLimitNow } from './container-limits.ts';
 import { eventOf, failedRun, logsCommand, restarts, type Subject } from './container-subject.ts';
 import { diagnosisText, fieldText } from './diagnosis.ts';
-import { changeTemplate, topOwner } from './pod-owner.ts';
+import { changeTemplate, hasTimeToStart, topOwner } from './pod-owner.ts';
 import {
+  allowanceMs,
   declaredPorts,
   handlerText,
   otherPaths,
@@ -187,13 +188,12 @@ function waitsTooLong(subject: Subject, walk: Walk, field: ProbeField): Cause | 
 }
 
 export const notReady: Check<Subject> = (subject, walk) => {
-  const { spec, status, title } = subject;
-  const running = status.state?.running;
-  if (running === undefined || status.ready) return undefined;
+  const { pod, spec, status, title } = subject;
+  if (status.state?.running === undefined || status.ready) return undefined;
   const field = spec.startupProbe !== undefined && status.started !== true ? 'startupProbe' : 'readinessProbe';
   const output = lastOutput(subject, walk, field);
   if (spec[field] === undefined && output.length === 0) return undefined;
-  if (field === 'readinessProbe' && isAtWork(subject.pod))
+  if (field === 'readinessProbe' && isAtWork(pod))
     return { ...rated('ReadinessProbe/ofJob'), summary: `${title} runs, but is not ready`, evidence: output };
   const overlong = waitsTooLong(subject, walk, field);
   if (overlong !== undefined) return overlong;
@@ -202,10 +202,18 @@ export const notReady: Check<Subject> = (subject, walk) => {
   const probe = probeText(subject, field, diagnosis);
   const { evidence, isDecisive } = doubts(subject, walk, field, diagnosis);
   const hasOtherPort = diagnosis?.reason === 'ConnectionRefused' && meantPort(subject, walk, field) !== undefined;
-  if (!isDecisive && !hasOtherPort && since(running.startedAt, walk.facts) < probeGraceMs(spec[field])) {
+  if (!isDecisive && !hasOtherPort && hasTimeToStart(pod, walk.facts)) {
     const summary = `${title} ${field === 'readinessProbe' ? 'has just started and ' : ''}has not passed its ${kind} probe yet${probe}`;
     return asAwaited({ ...rated(id), summary, evidence: [...output, ...evidence] });
   }
+  if (status.restartCount > 0 && diagnosis === undefined && isUnproven(status, walk.facts.now))
+    return {
+      ...rated(id),
+      summary: `${title} has restarted, and has not passed its ${kind} probe yet${probe}`,
+      evidence: [...output, ...restarts(subject)],
+      next: 'read the log of its previous run',
+      command: logsCommand(subject, true),
+    };
   const unready: Cause = {
     ...rated(id),
     summary: diagnosis
@@ -216,7 +224,6 @@ export const notReady: Check<Subject> = (subject, walk) => {
   };
   if (isDecisive || hasOtherPort) return unready;
   const explained = withLimitNow(explainRunning(unready, subject, walk), subject, walk);
-  const { pod } = subject;
   if (explained !== unready || evidence.length > 0 || !isWarmingUp(pod, topOwner(pod, walk.facts), walk.facts.now))
     return explained;
   return asAwaited({ ...unready, summary: `${title} has not passed its ${kind} probe yet${probe}` });

@@ -8,6 +8,7 @@ import { isComplaint } from '../settings/log-errors.ts';
 import { settingsOf } from '../settings/settings.ts';
 import type { Check } from '../walk.ts';
 import { age, commandFor, since, some } from '../words.ts';
+import { hasTimeToStart } from './pod-owner.ts';
 
 /** An init container that runs. What it waits for is followed in dependencies.ts. */
 export const checkRunningInit: Check<Pod> = (pod, walk) => {
@@ -28,8 +29,9 @@ export const checkRunningInit: Check<Pod> = (pod, walk) => {
   const loops = /\b(until|while)\b/.test(settings.map(({ text }) => text).join());
   const isWaiting =
     log !== undefined && names !== '' && (log.length > 2 ? new Set(log).size <= 2 || log.every(isComplaint) : loops);
+  const key = isWaiting ? 'Starting/awaitsHost' : 'Starting';
   const finding: Cause = {
-    ...rated(isWaiting ? 'Starting/awaitsHost' : 'Starting/pending', since(startedAt, facts)),
+    ...rated(hasTimeToStart(pod, facts) ? key : 'Starting/late', since(startedAt, facts)),
     summary: `init container ${spec.name} has not finished${names && `: it waits for ${names}`}`,
     evidence: [`running for ${age(startedAt, facts)}`, ...[...new Set(log)].map((line) => `  ${line}`)],
     next: `${names ? `make ${names} answer this pod; its own containers start only afterwards` : 'it must exit before the other containers start; if it is meant to keep running, give it restartPolicy: Always'}. Its log shows how far it is`,

@@ -100,7 +100,7 @@ const recentJobs: Check<CronJob> = (cronJob, walk) => {
   const retry = createCommand(cronJob, run, 'kubectl create job', name, `--from=cronjob/${cronJob.metadata.name}`);
   return owned
     ?.filter((job) => !ended.has(job) || (job === last && !isParked(job, cronJob)))
-    .flatMap((job) => (job === last ? follow(job) : followActiveJob(cronJob, job, walk)))
+    .flatMap((job) => (job === last ? follow(job) : followActiveJob(cronJob, job, owned, walk)))
     .map((cause) =>
       cause.id === 'JobFailed'
         ? { ...cause, next: 'once the cause is fixed, wait for the next run or start one', command: retry }

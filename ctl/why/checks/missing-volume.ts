@@ -10,7 +10,7 @@ import {
   fillsNewVolume,
 } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { checkReplication } from '../../losses/volume-findings.ts';
-import { isMild, rated, type TracedCause } from '../explanation.ts';
+import { rated, type TracedCause } from '../explanation.ts';
 import type { Check, Walk } from '../walk.ts';
 
 /** A new volume's operation never fails for good, so what it waits for is a fault. */
@@ -52,7 +52,7 @@ export const followClaims = (pod: Pod, { facts, follow }: Walk, phases = ['Bound
     .flatMap(follow);
 
 const stopsPods = (cause: TracedCause): boolean =>
-  ['VolumeMissing', 'VolumeOperation', 'VolumeReplication'].includes(cause.id) && !isMild(cause);
+  ['VolumeMissing', 'VolumeOperation', 'VolumeReplication'].includes(cause.id) && !cause.isUsable;
 
 /** A missing or busy volume also stops a pod that has run before: its containers do not start again. */
 export const checkPodVolumes: Check<Pod> = (pod, walk) =>

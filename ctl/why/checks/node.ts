@@ -158,8 +158,9 @@ const failover: Check<Node> = (node, { facts, start }) => {
 };
 
 const flapping: Check<Node> = (node, { facts }) =>
-  flappingOf(node, facts.now).map(({ cause }) => ({
-    ...rated('NodeProblem'),
+  flappingOf(node, facts.now).map(({ level, cause }) => ({
+    id: 'NodeProblem',
+    level,
     summary: cause,
     ...onThatNode('check its cable, Wi-Fi and power supply; '),
   }));

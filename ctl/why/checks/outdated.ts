@@ -4,6 +4,7 @@ import { isPodActive, isPodReady } from '../../../daemon/apimachinery/conditions
 import type { StatefulSet } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { hangs } from '../../../daemon/health/rules/blocked-cronjobs.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
 import { type Cause, isFault, rated } from '../explanation.ts';
 import { deleteCommand } from '../remedies.ts';
@@ -31,7 +32,12 @@ export function checkOutdatedPods({ spec, status }: StatefulSet, pods: readonly 
 }
 
 /** The causes of a CronJob's unfinished Job, and what that Job does to later runs. */
-export function followActiveJob(cronJob: CronJob, job: Job, { facts, follow }: Walk): readonly Cause[] {
+export function followActiveJob(
+  cronJob: CronJob,
+  job: Job,
+  runs: readonly Job[],
+  { facts, follow }: Walk,
+): readonly Cause[] {
   const causes = follow(job);
   const forbids = cronJob.spec?.concurrencyPolicy === 'Forbid';
   const blocks = forbids ? ', and concurrencyPolicy Forbid starts no other Job meanwhile' : '';
@@ -46,8 +52,6 @@ export function followActiveJob(cronJob: CronJob, job: Job, { facts, follow }: W
   const skipped = forbids && facts.events(cronJob).find(({ reason }) => reason === 'JobAlreadyActive');
   if (!skipped || lastSeen(skipped) <= Date.parse(job.metadata.creationTimestamp ?? '')) return causes;
   const next = 'set activeDeadlineSeconds in the jobTemplate to limit later runs; if this one hangs, delete it';
-  return [
-    ...causes,
-    { ...found, ...rated('JobStuck/skipsRuns'), summary: `${shortName(job)} still runs${blocks}`, next },
-  ];
+  const rating = rated(hangs(job, runs, facts.now) ? 'JobStuck/hangs' : 'JobStuck/skipsRuns');
+  return [...causes, { ...found, ...rating, summary: `${shortName(job)} still runs${blocks}`, next }];
 }

@@ -13,6 +13,7 @@ import {
   replicationcontrollers,
   statefulsets,
 } from '../../../daemon/apimachinery/types/resources.ts';
+import { isStarting } from '../../../daemon/health/rules/progress.ts';
 import type { Remedy, Step } from '../explanation.ts';
 import type { Facts, ReadOptions } from '../facts.ts';
 import { deleteCommand, inTurn, strategicPatchCommand } from '../remedies.ts';
@@ -55,6 +56,8 @@ export function topOwner(object: KubernetesObject, facts: Facts): KubernetesObje
   }
   return top;
 }
+
+export const hasTimeToStart = (pod: Pod, facts: Facts): boolean => isStarting(pod, topOwner(pod, facts), facts.now);
 
 /** Such as `cluster.example.com/db`. Several operators have a kind named Cluster. */
 export const operatorName = ({ apiVersion, kind, name }: OwnerReference): string =>

@@ -5,12 +5,12 @@ import { statusesOf } from '../../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { pods as podResource, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { hasCompleted, isAtWork } from '../../../daemon/health/rules/pod-trouble.ts';
-import { podGraceMs } from '../../../daemon/health/rules/progress.ts';
+import { isOverdueToStop } from '../../../daemon/health/rules/progress.ts';
 import { recurringCrashesOf } from '../../../daemon/health/rules/recurring-crash.ts';
 import { isSlowToStop, servicesWaitingFor, withoutEndpoint } from '../../../daemon/health/rules/slow-stop.ts';
 import { podInfoOf } from '../../../daemon/scheduler/pod-info.ts';
 import { lastSeen } from '../../objects/event-rows.ts';
-import { isFault, isMild, nameOf, rated, type TracedCause } from '../explanation.ts';
+import { asAwaited, isMild, nameOf, rated, type TracedCause } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
 import { allOf, type Check, findingsOf, firstOf, ifSound, type Walk } from '../walk.ts';
 import { commandFor, since } from '../words.ts';
@@ -24,7 +24,7 @@ import { checkPodPolicies } from './network-policy.ts';
 import { endedByCluster } from './pod-ended.ts';
 import { followPaths } from './pod-network.ts';
 import { atRisk, isKnownReady, nodeDown, troubledNodes } from './pod-node.ts';
-import { topOwner } from './pod-owner.ts';
+import { hasTimeToStart, topOwner } from './pod-owner.ts';
 import { checkReferences } from './pod-references.ts';
 import { isBeingSetUp, nodeLogStep, setUpFailed } from './pod-set-up.ts';
 import { shimSilent, silentShimEvent } from './pod-shim.ts';
@@ -55,7 +55,7 @@ const withinGracePeriod: Check<Pod> = (pod, { facts }) => {
 const stopping: Check<Pod> = (pod, walk) => {
   const { deletionTimestamp, finalizers = [] } = pod.metadata;
   if (finalizers.length > 0 && !statusesOf(pod).some(({ state }) => state?.running)) return checkFinalizers(pod, walk);
-  if (since(deletionTimestamp, walk.facts) < podGraceMs) return withinGracePeriod(pod, walk);
+  if (!isOverdueToStop(pod, walk.facts.now)) return withinGracePeriod(pod, walk);
   const warning = walk.facts.events(pod).find(({ type }) => type === 'Warning');
   return {
     ...rated('Terminating/stuck'),
@@ -72,32 +72,29 @@ const failed: Check<Pod> = (pod) => ({
   next: 'a failed pod does not run again: create it again, in a Deployment or a Job if it should be replaced',
 });
 
-const readinessGates: Check<Pod> = ({ spec, status }, { facts }) => {
-  const containers = findCondition(status?.conditions, 'ContainersReady');
-  if (containers?.status !== 'True') return undefined;
+const readinessGates: Check<Pod> = (pod, { facts }) => {
+  const { spec, status } = pod;
+  if (!isConditionTrue(status?.conditions, 'ContainersReady')) return undefined;
   return (spec.readinessGates ?? [])
     .filter(({ conditionType }) => !isConditionTrue(status?.conditions, conditionType))
     .map(({ conditionType }) => ({
-      ...rated('ReadinessGate', since(containers.lastTransitionTime, facts)),
+      ...rated('ReadinessGate'),
       summary: `its readiness gate ${conditionType} is not True`,
       evidence: [findCondition(status?.conditions, conditionType)?.message ?? ''],
       next: `start the controller that sets ${conditionType}, or remove the entry from readinessGates`,
-    }));
+    }))
+    .map((gate) => (hasTimeToStart(pod, facts) ? asAwaited(gate) : gate));
 };
 
 /** Nothing has failed. */
 const starting: Check<Pod> = (pod, { facts }) => {
   if (isPodReady(pod) || isAtWork(pod)) return undefined;
-  const rating = rated(
-    pod.status?.phase === 'Pending' ? 'Starting/pending' : 'Starting',
-    since(pod.metadata.creationTimestamp, facts),
-  );
-  const isLate = isFault(rating);
+  const isLate = !hasTimeToStart(pod, facts);
   const [event] = facts.events(pod);
-  const doing = event?.reason === 'Waiting' ? event.message?.replace(/^W/, 'w') : 'starting';
+  const doing = event?.reason === 'Waiting' ? event.message?.replace(/^W/, 'w') : undefined;
   return {
-    ...rating,
-    summary: isLate ? 'it has not started in over ten minutes' : `it is ${doing}`,
+    ...rated(isLate ? 'Starting/late' : 'Starting'),
+    summary: `it is ${doing ?? (isLate ? 'taking too long to start' : 'starting')}`,
     evidence: event ? [`last event: ${event.message}`] : [],
     ...(isLate && nodeLogStep(pod)),
   };

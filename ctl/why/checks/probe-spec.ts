@@ -16,6 +16,10 @@ export function handlerText({ httpGet, tcpSocket, grpc, exec }: Probe): string {
   return tcpSocket ? `TCP port ${tcpSocket.port}` : `gRPC on port ${grpc?.port}`;
 }
 
+/** The time from a container's start until a probe that never succeeds has failed often enough. */
+export const allowanceMs = ({ initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 }: Probe): number =>
+  (initialDelaySeconds + periodSeconds * failureThreshold) * 1000;
+
 export const overlongWait = (probe: Probe | undefined): 'initialDelaySeconds' | 'periodSeconds' | undefined =>
   (['initialDelaySeconds', 'periodSeconds'] as const).find((key) => (probe?.[key] ?? 0) > longestWaitSeconds);
 

@@ -7,7 +7,7 @@ import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../../da
 import type { Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { deployments, pods, replicasets } from '../../../daemon/apimachinery/types/resources.ts';
-import { countsOf, hasAllReplicas, isWorkload, troubleOf } from '../../../daemon/health/rules/workloads.ts';
+import { countsOf, isLeftOnLostNode, isWorkload, troubleOf } from '../../../daemon/health/rules/workloads.ts';
 import { isCurrent, revisionsOf, rolloutProgress } from '../../objects/rollout.ts';
 import { type Cause, isFault, isMild, isRemark, rated, type Step } from '../explanation.ts';
 import type { Facts } from '../facts.ts';
@@ -56,9 +56,11 @@ function deploymentOf(workload: Workload, { facts }: Walk): Deployment | null | 
 /** Pods that stop in time are nobody's concern, and a replaced pod on a lost node is not its workload's. */
 const checkPods: Check<Workload> = (workload, walk) => {
   const owned = ownedPods(workload, walk) ?? [];
-  const isLeftOnLostNode = (pod: Pod): boolean =>
-    troubledNodes(walk.facts).has(pod.spec.nodeName) && hasAllReplicas(deploymentOf(workload, walk) ?? workload);
-  const leaving = owned.filter((pod) => pod.metadata.deletionTimestamp && !isLeftOnLostNode(pod));
+  const isReplaced = (pod: Pod): boolean => {
+    const node = troubledNodes(walk.facts).get(pod.spec.nodeName);
+    return node !== undefined && isLeftOnLostNode(pod, node, deploymentOf(workload, walk) ?? workload);
+  };
+  const leaving = owned.filter((pod) => pod.metadata.deletionTimestamp && !isReplaced(pod));
   return [
     ...followPods(owned.filter(isPodActive), walk),
     ...checkBuilds(workload, owned.filter(isPodActive), walk),
@@ -144,11 +146,14 @@ function rollBack(deployment: Deployment, serving: readonly ReplicaSet[]): Step 
   };
 }
 
-/** A rollout that makes no progress is a cause only where none below it was found; otherwise it offers the way back. */
+/**
+ * A rollout that makes no progress is a cause only where none below it was found; otherwise it offers the way back.
+ * A pod that is only late explains nothing.
+ */
 function stuck(deployment: Deployment, found: readonly Cause[], walk: Walk): Cause[] {
   const isOverdue = rolloutProgress(deployment).failed;
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = deployment.status ?? {};
-  const hasFault = found.some(isFault);
+  const hasFault = found.some((one) => isFault(one) && !(isOverdue && one.id === 'Starting'));
   const oldPodsServe = availableReplicas > 0 && updatedReplicas < replicas;
   if (deployment.spec.paused || !(hasFault ? oldPodsServe : isOverdue)) return [];
   const sets = ownedSets(deployment, walk) ?? [];
@@ -157,7 +162,9 @@ function stuck(deployment: Deployment, found: readonly Cause[], walk: Walk): Cau
   if (hasFault && !current.flatMap(walk.follow).some(isFault)) return [];
   const serving = sets.filter((set) => !current.includes(set) && set.status?.availableReplicas);
   const { next = 'if its pods only start slowly, raise progressDeadlineSeconds', command }: Step =
-    rollBack(deployment, serving) ?? found.find((one) => one.level === 'waiting' && one.next) ?? {};
+    rollBack(deployment, serving) ??
+    found.find((one) => (one.level === 'waiting' || (!hasFault && isFault(one))) && one.next) ??
+    {};
   const summary = isOverdue
     ? `its rollout has made no progress for over ${deployment.spec.progressDeadlineSeconds}s`
     : 'its rollout is not complete: pods of an earlier revision still run';

@@ -15,32 +15,37 @@ const causes: ReadonlyMap<string, string> = new Map([
   ['ScalingActive', "it gets no metrics, or its target's containers lack requests"],
 ]);
 
+/** ScalingDisabled means that the target was scaled to zero. */
+const failureOf = ({ status }: HorizontalPodAutoscaler) =>
+  status?.conditions?.find((one) => causes.has(one.type) && one.status === 'False' && one.reason !== 'ScalingDisabled');
+
+/** Whether the autoscaler works, or has failed for so short a time that it may only lack the metrics of new pods. */
+export const mayBeScaling = (scaler: HorizontalPodAutoscaler, now: number): boolean => {
+  const failure = failureOf(scaler);
+  return failure === undefined || now < timeOf(failure.lastTransitionTime) + graceMs;
+};
+
 export const autoscalerRule: ObjectRule<HorizontalPodAutoscaler> = {
   name: 'autoscalers',
   judges: horizontalpodautoscalers,
-  prepare:
-    ({ now }) =>
-    ({ metadata: { namespace, name = '' }, status }) => {
-      // ScalingDisabled means that the target was scaled to zero.
-      const failure = status?.conditions?.find(
-        (one) => causes.has(one.type) && one.status === 'False' && one.reason !== 'ScalingDisabled',
-      );
-      const since = timeOf(failure?.lastTransitionTime);
-      if (failure === undefined || now < since + graceMs) return [];
+  prepare: (facts) => (scaler) => {
+    if (mayBeScaling(scaler, facts.now)) return [];
 
-      const object = { kind: 'HorizontalPodAutoscaler', namespace, name };
-      return [
-        {
-          id: `horizontalpodautoscaler/${namespace}/${name}`,
-          kind: 'NotScaling',
-          object,
-          level: 'will-break',
-          since,
-          summary: `${subjectText(object)} does not scale`,
-          cause: causes.get(failure.type)!,
-          next: askWhy(object),
-          namespace,
-        },
-      ];
-    },
+    const { namespace, name = '' } = scaler.metadata;
+    const failure = failureOf(scaler)!;
+    const object = { kind: 'HorizontalPodAutoscaler', namespace, name };
+    return [
+      {
+        id: `horizontalpodautoscaler/${namespace}/${name}`,
+        kind: 'NotScaling',
+        object,
+        level: 'will-break',
+        since: timeOf(failure.lastTransitionTime),
+        summary: `${subjectText(object)} does not scale`,
+        cause: causes.get(failure.type)!,
+        next: askWhy(object),
+        namespace,
+      },
+    ];
+  },
 };

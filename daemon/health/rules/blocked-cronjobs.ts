@@ -19,6 +19,10 @@ function allowedMs(runs: readonly Job[]): number {
   return durations.length === 0 ? unknownRunMs : durations.reduce((most, one) => Math.max(most, 3 * one), minHangMs);
 }
 
+/** Whether an unfinished run has taken too long, and nothing will end it. `runs` are all Jobs of its CronJob. */
+export const hangs = (run: Job, runs: readonly Job[], now: number): boolean =>
+  !run.spec?.suspend && run.spec?.activeDeadlineSeconds === undefined && now >= createdAt(run) + allowedMs(runs);
+
 export const blockedCronJobs: ObjectRule<CronJob> = {
   name: 'blocked-cronjobs',
   judges: cronjobs,
@@ -33,10 +37,9 @@ export const blockedCronJobs: ObjectRule<CronJob> = {
           status?.active?.some((one) => one.uid === run.metadata.uid) &&
           !isComplete(run) &&
           !failureOf(run) &&
-          !run.spec?.suspend &&
-          run.spec?.activeDeadlineSeconds === undefined,
+          hangs(run, runs, facts.now),
       );
-      if (active === undefined || facts.now < createdAt(active) + allowedMs(runs)) return [];
+      if (active === undefined) return [];
 
       const skippedAt = parseSchedule(spec.schedule, spec.timeZone).next(createdAt(active), createdAt(active));
       if (skippedAt === undefined || facts.now < skippedAt) return [];

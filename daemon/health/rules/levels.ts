@@ -1,7 +1,8 @@
 // How bad each cause is that `balsactl why` can find. A check says what it has seen, and takes the level from here.
+// The rule for replicated volumes takes its level from here too.
 import { type Finding, isFault, type Level } from '../finding.ts';
 import type { NodeProblem } from './node-conditions.ts';
-import { graceMs, podGraceMs, startingMs } from './progress.ts';
+import { graceMs, podGraceMs } from './progress.ts';
 
 /** A wait, which gets the level `late` when it has lasted for `limitMs`. */
 const after = (limitMs: number, late: Level = 'down') => ({ limitMs, late });
@@ -29,7 +30,7 @@ const levels = {
   StartupProbe: 'down',
 
   // Pods
-  ReadinessGate: after(podGraceMs),
+  ReadinessGate: 'down',
   MissingConfigMap: 'down',
   MissingSecret: 'down',
   MissingKey: 'down',
@@ -39,7 +40,7 @@ const levels = {
   Evicted: 'down',
   PodFailed: 'down',
   Starting: 'waiting',
-  'Starting/pending': after(startingMs),
+  'Starting/late': 'down',
   'Starting/awaitsHost': after(30_000),
   InitWaits: 'note',
   SidecarRuns: after(30_000, 'will-break'),
@@ -69,7 +70,8 @@ const levels = {
   NoEligibleNode: 'note',
   JobFailed: 'down',
   JobStuck: 'down',
-  'JobStuck/skipsRuns': 'will-break',
+  'JobStuck/hangs': 'will-break',
+  'JobStuck/skipsRuns': 'note',
   Suspended: 'note',
   Autoscaler: 'will-break',
   'Autoscaler/withoutTarget': 'down',
@@ -130,10 +132,11 @@ const levels = {
   'VolumeOperation/stuck': 'down',
   'VolumeReplication/Protected': 'note',
   'VolumeReplication/Off': 'note',
-  'VolumeReplication/Syncing': 'will-break',
-  'VolumeReplication/Degraded': 'will-break',
+  'VolumeReplication/Syncing': 'waiting',
+  /** The volume works, but its replication does not, and the next failure can lose data. */
+  'VolumeReplication/Degraded': 'down',
   'VolumeReplication/Unknown': 'will-break',
-  'VolumeReplication/Paused': 'waiting',
+  'VolumeReplication/Paused': 'down',
   'VolumeReplication/Waiting': 'down',
   VolumeUnused: 'will-break',
 
@@ -193,8 +196,8 @@ export interface Rating extends Pick<Finding, 'level' | 'warns'> {
 export function rated(key: Case, waitedMs = 0): Rating {
   const entry = levels[key];
   const level = typeof entry === 'string' ? entry : waitedMs < entry.limitMs ? 'waiting' : entry.late;
-  // A pod whose writes are suspended may still be ready, and must not be called healthy.
-  return { id: idOf(key), level, ...(key === 'VolumeReplication/Paused' && { warns: true }) };
+  // A pod whose volume has only one good copy must not be called healthy.
+  return { id: idOf(key), level, ...(key === 'VolumeReplication/Syncing' && { warns: true }) };
 }
 
 /**

@@ -26,7 +26,7 @@ function lostNode(name: string, cause: string): Problem {
 function whyOutOfService(node: Node): string {
   if (isOnlyDaemonSilent(node))
     return 'its balsad does not answer, but its machine does, so its pods probably still run';
-  if (isSilent(node)) return 'it does not answer';
+  if (isSilent(node)) return noAnswer;
   return reportsShutdown(node) ? 'it is shutting down' : 'its kubelet reports that it cannot run pods';
 }
 
@@ -58,16 +58,16 @@ export const lostNodeRule: ObjectRule<Node> = {
 };
 
 /** Returns the nodes that the servers' answers show to be out of service. A server with a failing disk answers only now and then. */
-export function lostNodesOf({ reply, answers }: ServerFacts): Map<string, Problem | undefined> {
+export function lostNodesOf({ reply, answers, silentNodes }: ServerFacts): Map<string, Problem | undefined> {
   const lost = new Map<string, Problem | undefined>();
   const failingDisk = (name: string, cause: string): Problem => ({
     ...lostNode(name, cause),
     summary: `A disk of node ${name} fails`,
   });
-  for (const { name, ready, reason, componentReport } of reply.nodes) {
+  for (const { name, ready, componentReport } of reply.nodes) {
     const failures = failuresIn(componentReport as Parameters<typeof failuresIn>[0]);
     const disks = failures.find((one) => one.name === 'disks');
-    const cause = !ready && (reason === noAnswer ? reason : failures.find((one) => one.cause)?.cause);
+    const cause = !ready && (silentNodes?.has(name) ? noAnswer : failures.find((one) => one.cause)?.cause);
     // Without more to say, `lostNodeRule` speaks, which also knows whether the node is off on purpose.
     if (disks || !ready)
       lost.set(
@@ -87,7 +87,6 @@ export function lostNodesOf({ reply, answers }: ServerFacts): Map<string, Proble
   return lost;
 }
 
-/** The reason of a node that `balsactl status` has asked in vain. */
 export const noAnswer = 'it does not answer';
 
 /** Other programs, such as node-problem-detector, put lines of logs into their conditions. */

@@ -21,7 +21,7 @@ import { nodes, persistentvolumeclaims, storageclasses } from '../../apimachiner
 import { isSilent } from '../../node-loss/rules/node-loss.ts';
 import { isName, oneWord, pressures } from '../problem.ts';
 import type { ObjectFacts } from '../rule.ts';
-import { hasFailedOnce, isAboutToRestart, podGraceMs, startingMs } from './progress.ts';
+import { isAboutToRestart, isOverdueToStop, isStarting } from './progress.ts';
 import { recurringCrashesOf } from './recurring-crash.ts';
 
 export interface Trouble {
@@ -55,45 +55,19 @@ export const isQueued = (pod: Pod): boolean =>
 /** A Job's pod does its work whether or not it is ready. */
 export const isAtWork = (pod: Pod): boolean => isOfJob(pod) && pod.status?.phase === 'Running';
 
-/** A container that keeps failing gets no new time to start. One that has failed once, or that a reboot has ended, does. */
-function isStarting(pod: Pod, now: number, preparingMs: number): boolean {
-  const starts = statusesOf(pod).flatMap((status) => {
-    if (isAboutToRestart(pod, status, now)) return now;
-    const { name, state, lastState } = status;
-    const ended = lastState?.terminated?.reason;
-    if (!state?.running || (ended !== undefined && !ended.endsWith('Unknown') && !hasFailedOnce(status))) return [];
-    const { startupProbe: startup, readinessProbe: readiness } =
-      pod.spec.containers.find((container) => container.name === name) ?? {};
-    const startupSeconds = (startup?.failureThreshold ?? 0) * (startup?.periodSeconds ?? 0);
-    const delaySeconds = Math.max(startup?.initialDelaySeconds ?? 0, readiness?.initialDelaySeconds ?? 0);
-    // A container that was ready once has finished starting, even if it is unready now.
-    const wasReady =
-      timeOf(findCondition(pod.status?.conditions, 'Ready')?.lastTransitionTime) >
-      timeOf(state.running.startedAt) + podGraceMs;
-    return wasReady ? [] : timeOf(state.running.startedAt) + (startupSeconds + delaySeconds) * 1000;
-  });
-  const isPreparing =
-    pod.status?.phase === 'Pending' &&
-    isConditionTrue(pod.status.conditions, 'PodReadyToStartContainers') &&
-    statusesOf(pod).every(({ restartCount }) => restartCount === 0);
-  return (
-    now <
-    Math.max(createdAt(pod), timeOf(pod.status?.startTime), ...starts) +
-      Math.max(isPreparing ? preparingMs : 0, podGraceMs)
-  );
-}
-
 const keepsCrashing = 'KeepsCrashing';
 
 const ordinaryReasons = ['ContainerCreating', 'PodInitializing', waitingForOldPod, 'Completed'];
 
 /** Why a pod that should be ready is not, or does not stay so; undefined when all is well. */
-export function podTrouble(pod: Pod, now: number, preparingMs = startingMs): Trouble | undefined {
+export function podTrouble(pod: Pod, now: number, application?: KubernetesObject): Trouble | undefined {
   const { status, metadata } = pod;
   if (hasCompleted(pod)) return undefined;
   if (metadata.deletionTimestamp) {
     const since = timeOf(metadata.deletionTimestamp);
-    return now < since + podGraceMs ? undefined : { reason: 'Terminating', message: 'its grace period is over', since };
+    return isOverdueToStop(pod, now)
+      ? { reason: 'Terminating', message: 'its grace period is over', since }
+      : undefined;
   }
   const [crash] = recurringCrashesOf(pod, now);
   const ofCrashes = crash && { reason: keepsCrashing, message: crash.cause, since: crash.since ?? createdAt(pod) };
@@ -105,7 +79,7 @@ export function podTrouble(pod: Pod, now: number, preparingMs = startingMs): Tro
     .find((state) => state?.reason && !ordinaryReasons.includes(state.reason));
   const scheduled = findCondition(status?.conditions, 'PodScheduled');
   const unscheduled = scheduled?.status === 'False' && scheduled.reason !== waitingForOldPod ? scheduled : undefined;
-  if (!stopped && !unscheduled && !hasFailed(pod) && (isAtWork(pod) || isStarting(pod, now, preparingMs)))
+  if (!stopped && !unscheduled && !hasFailed(pod) && (isAtWork(pod) || isStarting(pod, application, now)))
     return ofCrashes;
 
   const ready = findCondition(status?.conditions, 'Ready');

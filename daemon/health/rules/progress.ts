@@ -1,9 +1,10 @@
 // Objects that do not work yet, but are on their way: `balsactl status` and `balsactl why` give them the same time.
 import { diagnosisOf, stableMs, startedAfterMs } from '../../apimachinery/balsa/pod-diagnosis.ts';
-import { findCondition } from '../../apimachinery/conditions.ts';
+import { findCondition, isConditionTrue } from '../../apimachinery/conditions.ts';
+import { statusesOf } from '../../apimachinery/pod-containers.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { timeOf } from '../../apimachinery/time.ts';
-import type { ContainerStateTerminated, ContainerStatus, Pod, Probe } from '../../apimachinery/types/core-v1.ts';
+import type { ContainerStateTerminated, ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
 
 /** How long a pod may take to start, beyond what its probes allow, or to stop, beyond its grace period. */
 export const podGraceMs = 30_000;
@@ -22,13 +23,9 @@ export const graceMs = {
   retry: 60_000,
 } as const;
 
-/** The time from a container's start until a probe that never succeeds has failed often enough. */
-export const allowanceMs = ({ initialDelaySeconds = 0, periodSeconds = 10, failureThreshold = 3 }: Probe): number =>
-  (initialDelaySeconds + periodSeconds * failureThreshold) * 1000;
-
-/** How long a container may run without passing this probe. */
-export const probeGraceMs = (probe: Probe = {}): number =>
-  Math.max(startedAfterMs, Math.min(allowanceMs(probe), (probe.initialDelaySeconds ?? 0) * 1000 + stableMs));
+/** Whether a deleted pod should have stopped by now. Its deletion timestamp is the end of its grace period. */
+export const isOverdueToStop = ({ metadata }: Pod, now: number): boolean =>
+  now >= timeOf(metadata.deletionTimestamp) + podGraceMs;
 
 const durationOf = (run: ContainerStateTerminated | undefined): number =>
   Date.parse(run?.finishedAt ?? '') - Date.parse(run?.startedAt ?? '') || 0;
@@ -75,8 +72,36 @@ interface Replicated extends KubernetesObject {
 }
 
 /** How long the application's pods may take to start. A Deployment's owner can ask for less. */
-export const startLimitMs = (application: KubernetesObject | undefined): number =>
+const startLimitMs = (application: KubernetesObject | undefined): number =>
   Math.min(startingMs, ((application as Replicated | undefined)?.spec?.progressDeadlineSeconds ?? Infinity) * 1000);
+
+/**
+ * Whether a pod that is not ready is within its time to start. A container that keeps failing gets no new time.
+ * One that has failed once, or that a reboot has ended, does.
+ */
+export function isStarting(pod: Pod, application: KubernetesObject | undefined, now: number): boolean {
+  const starts = statusesOf(pod).flatMap((status) => {
+    if (isAboutToRestart(pod, status, now)) return now;
+    const { name, state, lastState } = status;
+    const ended = lastState?.terminated?.reason;
+    if (!state?.running || (ended !== undefined && !ended.endsWith('Unknown') && !hasFailedOnce(status))) return [];
+    const { startupProbe: startup, readinessProbe: readiness } =
+      pod.spec.containers.find((container) => container.name === name) ?? {};
+    const startupSeconds = (startup?.failureThreshold ?? 0) * (startup?.periodSeconds ?? 0);
+    const delaySeconds = Math.max(startup?.initialDelaySeconds ?? 0, readiness?.initialDelaySeconds ?? 0);
+    // A container that was ready once has finished starting, even if it is unready now.
+    const wasReady =
+      timeOf(findCondition(pod.status?.conditions, 'Ready')?.lastTransitionTime) >
+      timeOf(state.running.startedAt) + podGraceMs;
+    return wasReady ? [] : timeOf(state.running.startedAt) + (startupSeconds + delaySeconds) * 1000;
+  });
+  const isPreparing =
+    pod.status?.phase === 'Pending' &&
+    isConditionTrue(pod.status.conditions, 'PodReadyToStartContainers') &&
+    statusesOf(pod).every(({ restartCount }) => restartCount === 0);
+  const began = Math.max(timeOf(pod.metadata.creationTimestamp), timeOf(pod.status?.startTime), ...starts);
+  return now < began + Math.max(isPreparing ? startLimitMs(application) : 0, podGraceMs);
+}
 
 /**
  * Whether a new pod runs, and has not passed its readiness probe yet, while other replicas of its application serve.
@@ -88,10 +113,10 @@ export function isWarmingUp(pod: Pod, application: KubernetesObject | undefined,
 
   const containers = pod.status?.containerStatuses ?? [];
   const unreadySince = timeOf(findCondition(pod.status?.conditions, 'Ready')?.lastTransitionTime);
-  const isStarting = ({ name, state, restartCount }: ContainerStatus): boolean => {
+  const isInFirstRun = ({ name, state, restartCount }: ContainerStatus): boolean => {
     const failure = diagnosisOf(pod, 'ProbeFailed', name)?.reason;
     return state?.running !== undefined && restartCount === 0 && (!failure || whileStarting.includes(failure));
   };
   const wasReady = containers.every(({ state }) => unreadySince > timeOf(state?.running?.startedAt) + startedAfterMs);
-  return !wasReady && containers.some(({ ready }) => !ready) && containers.every(isStarting);
+  return !wasReady && containers.some(({ ready }) => !ready) && containers.every(isInFirstRun);
 }

@@ -3,17 +3,15 @@ import { claimShortagesOf, refusesWrites, spaceShortages } from '../../apimachin
 import { isPodActive } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
-import { askWhy, type Problem } from '../problem.ts';
+import { askWhy, isName, type Problem } from '../problem.ts';
 import type { ObjectRule } from '../rule.ts';
-
-/** A claim's name in a pod is any text, until a claim of that name has been mounted. A node can lie about that. */
-const isObjectName = (name: string): boolean => /^[a-z\d][a-z\d.-]{0,252}$/.test(name);
 
 export function spaceProblemsOf(pod: Pod): Problem[] {
   if (!isPodActive(pod)) return [];
   const { namespace, name: podName } = pod.metadata;
+  // A claim's name in a pod is any text, until a claim of that name has been mounted. A node can lie about that.
   return claimShortagesOf(pod)
-    .filter(({ claim }) => isObjectName(claim))
+    .filter(({ claim }) => isName(claim))
     .map(({ claim, shortage, since }) => {
       const object = { kind: 'PersistentVolumeClaim', namespace, name: claim };
       const isFull = refusesWrites(shortage);

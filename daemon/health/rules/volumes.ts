@@ -10,15 +10,12 @@ import {
 } from '../../volumes/directories/rules/volume.ts';
 import { awaitedDirectoryOf, operationOf } from '../../volumes/operations/rules/operation.ts';
 import { type ObservedCopy, observeCopy } from '../../volumes/replication/rules/copy-health.ts';
-import {
-  lacksProtection,
-  type ReplicationHealth,
-  replicationHealth,
-  verdictText,
-} from '../../volumes/replication/rules/health.ts';
+import { type ReplicationHealth, replicationHealth, verdictText } from '../../volumes/replication/rules/health.ts';
 import { replicationOf } from '../../volumes/replication/rules/record.ts';
+import { isFault } from '../finding.ts';
 import { askWhy, type Problem, runStatus } from '../problem.ts';
 import type { ObjectFacts, ObjectRule } from '../rule.ts';
+import { rated } from './levels.ts';
 
 /** Returns the status of a directory that no PersistentVolume points to. */
 export function statusOfOrphan({ node, path, generation }: Orphan, volume: PersistentVolume | undefined): string {
@@ -78,7 +75,7 @@ export const volumeRule: ObjectRule<PersistentVolume> = {
   reads: [nodes],
   prepare: (facts) => (volume) => {
     const health = replicationHealth(volume, (name) => facts.get(nodes, undefined, name) ?? null);
-    if (health && lacksProtection(health) && health.state !== 'Syncing') {
+    if (health && isFault(rated(`VolumeReplication/${health.state}`))) {
       const { state, next: advice, needsDecision } = health;
       const problem = volumeProblem(volume, `Volume${state}`, `it ${verdictText(health)}`);
       const mayFollowLostNode = state !== 'Waiting' && !needsDecision;

@@ -28,7 +28,7 @@ import {
   shortageThatRepels,
   type Trouble,
 } from './pod-trouble.ts';
-import { isAboutToRetry, isWarmingUp, startLimitMs } from './progress.ts';
+import { isAboutToRetry, isWarmingUp } from './progress.ts';
 
 export const workloadResources: readonly Resource[] = [
   resources.deployments,
@@ -81,7 +81,8 @@ export function countsOf(workload: KubernetesObject): { wanted: number; ready: n
  * A deleted pod stays `Terminating` for as long as its node is lost. A Deployment or a ReplicaSet does not wait for that
  * pod. Once the workload has all its replicas again, the pod is only the node's problem.
  */
-export function hasAllReplicas(workload: KubernetesObject): boolean {
+export function isLeftOnLostNode(pod: Pod, node: Node | undefined, workload: KubernetesObject): boolean {
+  if (!pod.metadata.deletionTimestamp || !isSilentOrNotReady(node)) return false;
   if (workload.kind !== 'Deployment' && workload.kind !== 'ReplicaSet') return false;
   const { wanted, ready } = countsOf(workload);
   return wanted > 0 && ready >= wanted;
@@ -244,7 +245,7 @@ const ownershipOf = (objects: readonly KubernetesObject[]): Ownership =>
 /** Judges a pod among the other pods of its application. */
 function troubleAmong(pod: Pod, ownership: Ownership, now: number): Trouble | undefined {
   if (hasFailed(pod) && ownership.isReplaced(pod)) return undefined;
-  const trouble = podTrouble(pod, now, startLimitMs(ownership.topOf(pod)));
+  const trouble = podTrouble(pod, now, ownership.topOf(pod));
   const owner = trouble && ownership.ownerOf(pod);
   if (owner === undefined) return trouble;
 
@@ -353,7 +354,7 @@ export const podRule: ObjectRule<Pod> = {
       if (trouble === undefined) return [];
       const node = facts.get(resources.nodes, undefined, pod.spec.nodeName ?? '');
       if (node && isOffOnPurpose(node, stranded.get(pod.spec.nodeName))) return [];
-      if (pod.metadata.deletionTimestamp && isSilentOrNotReady(node) && hasAllReplicas(ownership.topOf(pod))) return [];
+      if (isLeftOnLostNode(pod, node, ownership.topOf(pod))) return [];
 
       const application = ownership.applicationOf(pod);
       const key = subjectText(application);

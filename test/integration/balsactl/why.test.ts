@@ -101,11 +101,14 @@ async function prepare(
   return place;
 }
 
-/** Asks two minutes from now, when what is normal for a while has become a cause. */
-async function ask(namespace: string, { ask: target, from }: Pick<Setup, 'ask' | 'from'>) {
+/** Asks in the future, when what is normal for a while has become a cause. */
+async function ask(
+  namespace: string,
+  { ask: target, from, afterMs = 120_000 }: Pick<Setup, 'ask' | 'from' | 'afterMs'>,
+) {
   const reference = parseReference(target === 'namespace' ? `namespace/${namespace}` : target, undefined, namespace);
   const client = from && (await cluster.waitFor(`pod/${from}`, 'Ready', { namespace, timeoutMs }));
-  return why(control, reference, { from: client, passive: true, now: Date.now() + 120_000 });
+  return why(control, reference, { from: client, passive: true, now: Date.now() + afterMs });
 }
 
 const answer = (namespace: string, setup: Setup, verdict: string) =>
@@ -229,8 +232,8 @@ await t.test("an earlier pod's events do not count for one of the same name", as
     object('v1', 'Event', 'old', { involvedObject, type: 'Warning', reason: 'FailedMount', message: 'old trouble' }),
   );
   await place.apply(demoPod('web', { nodeName: 'full', tolerations: [{ operator: 'Exists' }] }));
-  const setup = { ask: 'pod/web', hold: broken['disk-pressure'].hold, causes: ['Starting'], says: /it is starting/ };
-  t.notMatch((await answer('namesake', setup, 'progressing')).text, /old trouble/);
+  const setup = { ask: 'pod/web', hold: broken['disk-pressure'].hold, causes: ['Starting'], says: /too long to start/ };
+  t.notMatch((await answer('namesake', setup, 'broken')).text, /old trouble/);
 });
 
 await t.test('exit codes, JSON, and text from the cluster', async (t) => {

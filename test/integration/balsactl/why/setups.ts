@@ -38,6 +38,8 @@ export interface Setup {
   /** What `why` is asked about; `namespace` is the set-up's own. */
   readonly ask: string;
   readonly from?: string;
+  /** How far in the future it is asked. Default: two minutes. */
+  readonly afterMs?: number;
   readonly namespaceLabels?: Record<string, string>;
   readonly objects?: readonly object[];
   readonly next?: (place: Place) => Promise<unknown>;
@@ -808,7 +810,7 @@ export const broken: Record<string, Setup> = {
         { progressDeadlineSeconds: 1 },
       ),
     ],
-    causes: ['RolloutStuck'],
+    causes: ['Starting', 'RolloutStuck'],
     says: /no progress for over 1s\n.*init container wait has not finished/,
   },
   'failed-job': {
@@ -869,6 +871,7 @@ export const broken: Record<string, Setup> = {
   },
   'autoscaler-with-foreign-pods': {
     ask: 'hpa/web',
+    afterMs: 360_000,
     objects: [
       deployment('web'),
       statefulSet('web'),
