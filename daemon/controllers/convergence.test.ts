@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import { isApiError } from '../apimachinery/api-error.ts';
 import { isPodActive } from '../apimachinery/conditions.ts';
+import { workload } from '../apimachinery/testing/objects.ts';
 import {
   deployments,
   endpointslices,
@@ -52,7 +53,7 @@ async function perform(cluster: TestCluster, act: Act): Promise<void> {
         const patch =
           act.kind === 'scale' ? { replicas: act.replicas } : { template: podTemplate(labels, `app:${act.version}`) };
         const key = { namespace: 'default', name: labels.app };
-        await client.patch(resource as typeof deployments, key, { spec: patch }, { type: 'merge' });
+        await cluster.patch(resource, key, { spec: patch });
       }
       return;
     }
@@ -62,14 +63,13 @@ async function perform(cluster: TestCluster, act: Act): Promise<void> {
       const pod = all[act.index % Math.max(1, all.length)];
       if (pod === undefined) return;
       if (act.kind === 'deletePod') await client.delete(pods, objectKey(pod));
-      else await client.update(pods, { ...pod, status: { ...pod.status, phase: 'Failed' } }, { subresource: 'status' });
+      else await cluster.setStatus(pods, pod, { ...pod.status, phase: 'Failed' });
       return;
     }
     case 'orphanSet': {
       // Someone takes the owner off a replica set: the deployment has to adopt it again.
       const [set] = await cluster.all(replicasets);
-      if (set !== undefined)
-        await client.patch(replicasets, objectKey(set), { metadata: { ownerReferences: null } }, { type: 'merge' });
+      if (set !== undefined) await cluster.patch(replicasets, objectKey(set), { metadata: { ownerReferences: null } });
       return;
     }
     case 'restart':
@@ -89,20 +89,9 @@ async function perform(cluster: TestCluster, act: Act): Promise<void> {
 async function newCluster(): Promise<TestCluster> {
   const cluster = new TestCluster({ controllers });
   cluster.seedNode('node-1');
-  cluster.client.seed(deployments, {
-    metadata: { name: 'web', namespace: 'default' },
-    spec: {
-      replicas: 3,
-      selector: { matchLabels: web },
-      template: podTemplate(web, 'app:1'),
-      revisionHistoryLimit: 2,
-      progressDeadlineSeconds: 600,
-    },
-  });
-  cluster.client.seed(statefulsets, {
-    metadata: { name: 'db', namespace: 'default' },
-    spec: { replicas: 3, serviceName: 'db', selector: { matchLabels: db }, template: podTemplate(db, 'app:1') },
-  });
+  const limits = { revisionHistoryLimit: 2, progressDeadlineSeconds: 600 };
+  cluster.client.seed(deployments, workload('web', { replicas: 3, template: podTemplate(web), ...limits }));
+  cluster.client.seed(statefulsets, workload('db', { replicas: 3, template: podTemplate(db), serviceName: 'db' }));
   cluster.client.seed(services, {
     metadata: { name: 'web', namespace: 'default' },
     spec: { clusterIP: '10.96.0.9', ipFamilies: ['IPv4'], selector: web, ports: [{ port: 80, targetPort: 8080 }] },
@@ -145,20 +134,16 @@ t.test(
   async (t) => {
     await fc.assert(
       fc.property(fc.array(act, { minLength: 1, maxLength: 25 }), async (acts) => {
-        const cluster = await newCluster();
-        try {
-          for (const each of acts) {
-            await perform(cluster, each).catch((error: unknown) => {
-              // What it was about has changed or gone meanwhile.
-              if (!isApiError(error, 'Conflict') && !isApiError(error, 'NotFound')) throw error;
-            });
-          }
-          await cluster.converge(600);
-          const found = await fault(cluster);
-          if (found !== undefined) throw new Error(found);
-        } finally {
-          await cluster.stop();
+        await using cluster = await newCluster();
+        for (const each of acts) {
+          await perform(cluster, each).catch((error: unknown) => {
+            // What it was about has changed or gone meanwhile.
+            if (!isApiError(error, 'Conflict') && !isApiError(error, 'NotFound')) throw error;
+          });
         }
+        await cluster.converge(600);
+        const found = await fault(cluster);
+        if (found !== undefined) throw new Error(found);
       }),
       { numRuns: 40 },
     );

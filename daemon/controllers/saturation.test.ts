@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap';
+import { workload } from '../apimachinery/testing/objects.ts';
 import { deployments, namespaces, pods, replicasets } from '../apimachinery/types/resources.ts';
 import { podTemplate, TestCluster } from './testing/test-cluster.ts';
 
@@ -11,15 +12,7 @@ async function start(t: Test, isSaturated: boolean) {
     background: { turn: async () => {}, isSaturated },
   });
   t.teardown(() => cluster.stop());
-  cluster.client.seed(deployments, {
-    metadata: { name: 'web', namespace: 'default' },
-    spec: {
-      replicas: 8,
-      selector: { matchLabels: labels },
-      template: podTemplate(labels),
-      progressDeadlineSeconds: 600,
-    },
-  });
+  cluster.client.seed(deployments, workload('web', { replicas: 8, progressDeadlineSeconds: 600 }));
   await cluster.start();
   await cluster.advance(10);
   const names = (await cluster.all(pods)).map(({ metadata }) => metadata.name);
@@ -61,10 +54,8 @@ t.test('completion, a lost pod and a changed condition are written at once', asy
 
 t.test('an old ReplicaSet reports an available pod at once', async (t) => {
   const { cluster } = await start(t, true);
-  const [deployment] = await cluster.all(deployments);
   const [{ metadata }] = await cluster.all(replicasets);
-  const template = podTemplate({ ...labels, version: '2' });
-  await cluster.client.update(deployments, { ...deployment, spec: { ...deployment.spec, template } });
+  await cluster.edit(deployments, 'default/web', { template: podTemplate({ ...labels, version: '2' }) });
   await cluster.advance(10);
   const old = (await cluster.all(pods)).find((pod) => !pod.metadata.labels.version && !pod.metadata.deletionTimestamp);
   cluster.becomesReady = (pod) => pod.metadata.uid === old.metadata.uid;

@@ -59,12 +59,9 @@ t.test('scaling a workload reconciles only the budgets of its pods', async (t) =
   const share = (labels) => ({ selector: { matchLabels: labels }, maxUnavailable: 1 });
   const cluster = await started(t, controllers, [replicasets, replicaSet], [poddisruptionbudgets, share]);
   // No pod comes, so only the change of scale can tell the budget.
-  cluster.client.react((action) => {
-    if (action.verb === 'create' && action.resource === 'pods') throw new Error('refused');
-  });
+  cluster.refuse('create', 'pods', new Error('refused'));
   const matches = countMatches(t);
-  const set = await cluster.get(replicasets, 'default/app-7');
-  await cluster.client.update(replicasets, { ...set, spec: { ...set.spec, replicas: 3 } });
+  await cluster.edit(replicasets, 'default/app-7', { replicas: 3 });
   await drained(cluster);
   t.equal((await cluster.get(poddisruptionbudgets, 'default/app-7')).status.expectedPods, 3);
   t.ok(matches() < apps / 2);

@@ -65,7 +65,7 @@ const statusOf = async (cluster: TestCluster) => (await cluster.get(horizontalpo
 const replicasOf = async (cluster: TestCluster) => (await cluster.get(deployments, 'default/web')).spec.replicas;
 
 t.test('scales up to bring the utilisation to the target', async (t) => {
-  const cluster = await started(2);
+  await using cluster = await started(2);
   await measure(cluster, '100m');
   await cluster.start();
   t.equal(await replicasOf(cluster), 4);
@@ -90,23 +90,21 @@ t.test('scales up to bring the utilisation to the target', async (t) => {
       'SuccessfulRescale New size: 4; reason: cpu resource utilization (percentage of request) above target',
     ),
   );
-  await cluster.stop();
 });
 
 t.test('scales down only after five minutes of lower recommendations', async (t) => {
-  const cluster = await started(4);
+  await using cluster = await started(4);
   await measure(cluster, '10m');
   await cluster.start();
   t.equal(await replicasOf(cluster), 4);
   t.equal(findCondition((await statusOf(cluster))?.conditions, 'AbleToScale')?.reason, 'ScaleDownStabilized');
   await cluster.advance(330);
   t.equal(await replicasOf(cluster), 1);
-  await cluster.stop();
 });
 
 t.test('a jump of the clock neither ends nor prolongs the stabilization window', async (t) => {
   for (const jumpMs of [3_600_000, -3_600_000]) {
-    const cluster = await started(4);
+    await using cluster = await started(4);
     await measure(cluster, '10m');
     await cluster.start();
     cluster.clock.now = () => cluster.clock.elapsed() + jumpMs;
@@ -114,12 +112,11 @@ t.test('a jump of the clock neither ends nor prolongs the stabilization window',
     t.equal(await replicasOf(cluster), 4);
     await cluster.advance(300);
     t.equal(await replicasOf(cluster), 1);
-    await cluster.stop();
   }
 });
 
 t.test('without anyone who measures it says so and leaves the size alone', async (t) => {
-  const cluster = await started(3);
+  await using cluster = await started(3);
   cluster.client.react((action) => {
     if (action.verb === 'list' && action.resource === 'pods' && action.key === 'default') {
       throw apiError('NotFound', 'the server could not find the requested resource');
@@ -139,11 +136,10 @@ t.test('without anyone who measures it says so and leaves the size alone', async
     `FailedGetResourceMetric ${error}`,
   ]);
   t.equal(await replicasOf(cluster), 3);
-  await cluster.stop();
 });
 
 t.test('bounds hold without metrics; a target of zero switches it off; a missing one is told', async (t) => {
-  const above = await started(12);
+  await using above = await started(12);
   await above.start();
   t.equal(await replicasOf(above), 10);
   t.ok(
@@ -151,18 +147,15 @@ t.test('bounds hold without metrics; a target of zero switches it off; a missing
       'SuccessfulRescale New size: 10; reason: Current number of replicas above Spec.MaxReplicas',
     ),
   );
-  await above.stop();
-  const off = await started(0);
+  await using off = await started(0);
   await off.start();
   t.equal(findCondition((await statusOf(off))?.conditions, 'ScalingActive')?.reason, 'ScalingDisabled');
-  await off.stop();
-  const lost = await started(1, { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'nope' } });
+  await using lost = await started(1, { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'nope' } });
   await lost.start();
   t.match(findCondition((await statusOf(lost))?.conditions, 'AbleToScale'), {
     status: 'False',
     reason: 'FailedGetScale',
   });
-  await lost.stop();
 });
 
 t.test('what is not measured never tips the scale', async (t) => {
@@ -220,7 +213,7 @@ t.test('policies bound the speed', async (t) => {
 });
 
 t.test('a rescale whose answer is lost counts against the policy', async (t) => {
-  const cluster = await started(2, {
+  await using cluster = await started(2, {
     behavior: { scaleUp: { policies: [{ type: 'Pods', value: 1, periodSeconds: 60 }] } },
   });
   await measure(cluster, '500m');
@@ -233,5 +226,4 @@ t.test('a rescale whose answer is lost counts against the policy', async (t) => 
   await cluster.start();
   await cluster.advance(50);
   t.equal(await replicasOf(cluster), 3);
-  await cluster.stop();
 });

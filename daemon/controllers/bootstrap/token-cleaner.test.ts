@@ -4,7 +4,7 @@ import { secrets } from '../../apimachinery/types/resources.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 t.test('a token goes when its time is over, and nothing else', async (t) => {
-  const cluster = new TestCluster({ controllers: ['token-cleaner-controller'] });
+  await using cluster = new TestCluster({ controllers: ['token-cleaner-controller'] });
   const { client, clock } = cluster;
   const make = (name: string, seconds: number | undefined, type = 'bootstrap.kubernetes.io/token') => {
     const end = seconds === undefined ? 'some day' : formatTime(new Date(clock.now() + seconds * 1000));
@@ -18,15 +18,13 @@ t.test('a token goes when its time is over, and nothing else', async (t) => {
   await make('other', -1, 'Opaque');
   const names = async () => (await client.list(secrets)).items.map(({ metadata }) => metadata.name).sort();
   await cluster.start();
-  t.teardown(() => cluster.stop());
-  await cluster.settle();
   t.same(await names(), ['bootstrap-token-late', 'bootstrap-token-odd', 'bootstrap-token-soon', 'other']);
   await cluster.advance(31);
   t.same(await names(), ['bootstrap-token-late', 'bootstrap-token-odd', 'other']);
 });
 
 t.test('a token that is extended at the last moment stays', async (t) => {
-  const cluster = new TestCluster({ controllers: ['token-cleaner-controller'] });
+  await using cluster = new TestCluster({ controllers: ['token-cleaner-controller'] });
   const [token] = cluster.client.seed(secrets, {
     metadata: { name: 'token', namespace: 'kube-system' },
     type: 'bootstrap.kubernetes.io/token',
@@ -37,5 +35,4 @@ t.test('a token that is extended at the last moment stays', async (t) => {
   });
   await cluster.start();
   t.same(await cluster.names(secrets), ['kube-system/token']);
-  await cluster.stop();
 });

@@ -59,16 +59,9 @@ const each = (list, undo) => async () => {
   return found.length > 0;
 };
 const endings = {
-  rejected: ({ client }, pod) =>
-    client.patch(
-      pods,
-      objectKey(pod),
-      { status: { phase: 'Failed', reason: 'SysctlForbidden' } },
-      { type: 'merge', subresource: 'status' },
-    ),
+  rejected: (cluster, pod) => cluster.patchStatus(pods, objectKey(pod), { phase: 'Failed', reason: 'SysctlForbidden' }),
   deleted: ({ client }, pod) => client.delete(pods, objectKey(pod), { gracePeriodSeconds: 0 }),
-  relabelled: ({ client }, pod) =>
-    client.patch(pods, objectKey(pod), { metadata: { labels: { app: 'lost' } } }, { type: 'merge' }),
+  relabelled: (cluster, pod) => cluster.patch(pods, objectKey(pod), { metadata: { labels: { app: 'lost' } } }),
 };
 const losePods = (cluster, ending, seconds, filter = (_pod) => true) =>
   fight(
@@ -134,7 +127,7 @@ t.test('a loop holds up neither other owners, nor ordinary replacements, nor a c
   await cluster.settle();
   t.equal((await active(cluster, 'other')).length, 100);
   t.equal((await active(cluster)).filter(({ metadata }) => metadata.uid !== kept.metadata.uid).length, 1);
-  await cluster.client.patch(replicasets, named('web'), { spec: { replicas: 50 } }, { type: 'merge' });
+  await cluster.patch(replicasets, named('web'), { spec: { replicas: 50 } });
   await cluster.settle();
   t.equal((await active(cluster)).length, 50);
 });
@@ -158,14 +151,13 @@ t.test('Ready pods may be deleted without end, and all new ones once', async (t)
 });
 
 t.test('a rollout of one pod at a time does not wait', async (t) => {
-  const cluster = new TestCluster({ controllers: ['deployment-controller', 'replicaset-controller'] });
+  await using cluster = new TestCluster({ controllers: ['deployment-controller', 'replicaset-controller'] });
   const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
   cluster.client.seed(deployments, workload('web', { replicas: 40, strategy }));
   await cluster.start();
-  t.teardown(() => cluster.stop());
   await cluster.runPods();
   const spec = { template: podTemplate('web', { image: 'app:2' }) };
-  await cluster.client.patch(deployments, named('web'), { spec }, { type: 'merge' });
+  await cluster.patch(deployments, named('web'), { spec });
   await cluster.settle();
   while (await cluster.runPods());
   t.same(
@@ -184,7 +176,7 @@ const remove = (resource) => (cluster) =>
 const change = (resource, isRestored, patch) => (cluster) =>
   each(
     async () => (await cluster.all(resource)).filter(isRestored),
-    (one) => cluster.client.patch(resource, objectKey(one), patch, { type: 'merge' }),
+    (one) => cluster.patch(resource, objectKey(one), patch),
   );
 const rootCa = 'root-ca-certificate-publisher';
 const fights = {

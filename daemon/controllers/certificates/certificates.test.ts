@@ -132,7 +132,7 @@ t.test('the rules of the signers of kubelets', async (t) => {
 });
 
 t.test('what is decided goes after an hour, what is not after a day', async (t) => {
-  const cluster = new TestCluster({ controllers: ['certificatesigningrequest-cleaner-controller'] });
+  await using cluster = new TestCluster({ controllers: ['certificatesigningrequest-cleaner-controller'] });
   const decided = (type: string, time: string) => ({
     conditions: [{ type, status: 'True', reason: 'r', lastUpdateTime: time }],
   });
@@ -159,5 +159,4 @@ t.test('what is decided goes after an hour, what is not after a day', async (t) 
   t.same(await names(), ['pending', 'unsigned']);
   await cluster.advance(23 * 3600);
   t.same(await names(), []);
-  await cluster.stop();
 });

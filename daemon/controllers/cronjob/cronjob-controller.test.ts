@@ -42,7 +42,7 @@ async function finish(cluster: TestCluster, type = 'Complete'): Promise<void> {
       completionTime: time,
       conditions: [{ type, status: 'True', lastTransitionTime: time }],
     };
-    await cluster.client.update(jobs, { ...job, status }, { subresource: 'status' });
+    await cluster.setStatus(jobs, job, status);
   }
   await cluster.settle();
 }
@@ -81,7 +81,7 @@ t.test('property: the latest missed time is the last one not after now', async (
 });
 
 t.test('starts a job at each time, and keeps the last three that succeeded', async (t) => {
-  const cluster = await started();
+  await using cluster = await started();
   await minutes(cluster, 6);
   const [job] = await cluster.all(jobs);
   const name = `tick-${at('2026-01-01T00:05:00Z') / 60_000}`;
@@ -108,7 +108,6 @@ t.test('starts a job at each time, and keeps the last three that succeeded', asy
   t.ok(events.includes(`SuccessfulCreate Created job ${name}`));
   t.ok(events.includes(`SawCompletedJob Saw completed job: ${name}, condition: Complete`));
   t.ok(events.includes(`SuccessfulDelete Deleted job ${name}`));
-  await cluster.stop();
 });
 
 t.test('Forbid skips while one runs, Replace stops it, Allow lets both run', async (t) => {
@@ -117,7 +116,7 @@ t.test('Forbid skips while one runs, Replace stops it, Allow lets both run', asy
     ['Replace', 1],
     ['Allow', 2],
   ] as const) {
-    const cluster = await started({ concurrencyPolicy: policy });
+    await using cluster = await started({ concurrencyPolicy: policy });
     await minutes(cluster, 6);
     const [first] = await cluster.all(jobs);
     await minutes(cluster, 5);
@@ -128,17 +127,14 @@ t.test('Forbid skips while one runs, Replace stops it, Allow lets both run', asy
       policy !== 'Replace',
       policy,
     );
-    await cluster.stop();
   }
 });
 
 t.test('a job that was deleted a moment ago is not taken for one that was forgotten', async (t) => {
-  const cluster = await started({ suspend: true });
+  await using cluster = await started({ suspend: true });
   const [cronJob] = await cluster.all(cronjobs);
   // The cache still has it, the API does not.
-  cluster.client.react(({ verb, resource }) => {
-    if (verb === 'get' && resource === 'jobs') throw apiError('NotFound', 'not found');
-  });
+  cluster.refuse('get', 'jobs', apiError('NotFound', 'not found'));
   const { name = '', uid = '' } = cronJob!.metadata;
   cluster.client.seed(jobs, {
     metadata: {
@@ -151,47 +147,41 @@ t.test('a job that was deleted a moment ago is not taken for one that was forgot
   });
   await minutes(cluster, 1);
   t.same((await cluster.all(cronjobs))[0]?.status?.active ?? [], []);
-  await cluster.stop();
 });
 
 t.test('a start missed by more than the deadline is not made up for; without one the latest is', async (t) => {
-  const late = await started({ startingDeadlineSeconds: 30, schedule: '0 * * * *' });
+  await using late = await started({ startingDeadlineSeconds: 30, schedule: '0 * * * *' });
   await late.stop();
   late.clock.advance(62 * 60_000);
   await late.start();
   t.same(await late.names(jobs), []);
-  await late.stop();
 
-  const cluster = await started({ schedule: '0 * * * *' });
+  await using cluster = await started({ schedule: '0 * * * *' });
   await cluster.stop();
   cluster.clock.advance(5 * 3_600_000 + 60_000);
   await cluster.start();
   t.same(await cluster.names(jobs), [`default/tick-${at('2026-01-01T05:00:00Z') / 60_000}`]);
   await cluster.restart();
   t.equal((await cluster.all(jobs)).length, 1);
-  await cluster.stop();
 });
 
 t.test('suspended, or with a schedule that makes no sense: no job, and a reason', async (t) => {
-  const suspended = await started({ suspend: true });
+  await using suspended = await started({ suspend: true });
   await minutes(suspended, 10);
   t.same(await suspended.names(jobs), []);
-  await suspended.stop();
-  const broken = await started({ schedule: 'whenever' });
+  await using broken = await started({ schedule: 'whenever' });
   await minutes(broken, 10);
   t.ok(
     (await broken.eventTexts()).some((text) =>
       text.startsWith('UnparseableSchedule unparseable schedule: "whenever" : '),
     ),
   );
-  await broken.stop();
-  const nowhere = await started({ timeZone: 'Mars/Olympus' });
+  await using nowhere = await started({ timeZone: 'Mars/Olympus' });
   t.ok((await nowhere.eventTexts())[0]?.startsWith('UnknownTimeZone invalid timeZone: "Mars/Olympus"'));
-  await nowhere.stop();
 });
 
 t.test('a finished job goes when its time to live is over', async (t) => {
-  const cluster = await started({ suspend: true });
+  await using cluster = await started({ suspend: true });
   cluster.client.seed(jobs, {
     metadata: { name: 'short', namespace: 'default' },
     spec: { ttlSecondsAfterFinished: 100, template: podTemplate({}) },
@@ -202,18 +192,11 @@ t.test('a finished job goes when its time to live is over', async (t) => {
   await minutes(cluster, 1);
   const left = await cluster.all(jobs);
   t.ok(left.length === 0 || left[0]?.metadata.deletionTimestamp !== undefined);
-  await cluster.stop();
 });
 
-function refuse(cluster: TestCluster, verb: string, resource: string): () => void {
-  return cluster.client.react((action) => {
-    if (action.verb === verb && action.resource === resource) throw apiError('Forbidden', 'refused');
-  });
-}
-
 t.test('a time runs once although its status write fails and no history is kept', async (t) => {
-  const cluster = await started({ successfulJobsHistoryLimit: 0 });
-  const admit = refuse(cluster, 'update', 'cronjobs');
+  await using cluster = await started({ successfulJobsHistoryLimit: 0 });
+  const admit = cluster.refuse('update', 'cronjobs');
   await minutes(cluster, 6);
   await finish(cluster);
   admit();
@@ -224,33 +207,29 @@ t.test('a time runs once although its status write fails and no history is kept'
     lastScheduleTime: /00:05:00Z/,
     lastSuccessfulTime: /Z/,
   });
-  await cluster.stop();
 });
 
 t.test('an old Job that cannot be deleted does not stop new ones', async (t) => {
-  const cluster = await started({ successfulJobsHistoryLimit: 0 });
-  refuse(cluster, 'delete', 'jobs');
+  await using cluster = await started({ successfulJobsHistoryLimit: 0 });
+  cluster.refuse('delete', 'jobs');
   await minutes(cluster, 6);
   await finish(cluster);
   await minutes(cluster, 5);
   t.equal((await cluster.all(jobs)).length, 2);
-  await cluster.stop();
 });
 
 t.test('@every keeps its interval across a restart, and with a short deadline', async (t) => {
-  const cluster = await started({ schedule: '@every 10m', startingDeadlineSeconds: 120 });
+  await using cluster = await started({ schedule: '@every 10m', startingDeadlineSeconds: 120 });
   await minutes(cluster, 7);
   await cluster.restart();
   await minutes(cluster, 4);
   t.same(await cluster.names(jobs), [`default/tick-${at('2026-01-01T00:10:00Z') / 60_000}`]);
-  await cluster.stop();
 });
 
 t.test('a clock that is set forward is noticed within a minute', async (t) => {
-  const cluster = await started({ schedule: '@daily' });
+  await using cluster = await started({ schedule: '@daily' });
   const now = cluster.clock.now.bind(cluster.clock);
   cluster.clock.now = () => now() + 24 * 3_600_000;
   await minutes(cluster, 1);
   t.equal((await cluster.all(jobs)).length, 1);
-  await cluster.stop();
 });

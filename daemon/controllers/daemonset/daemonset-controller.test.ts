@@ -43,14 +43,10 @@ async function converge(cluster: TestCluster): Promise<void> {
 
 const live = (all: readonly Pod[]): Pod[] => all.filter((pod) => pod.metadata.deletionTimestamp === undefined);
 
-async function change(cluster: TestCluster, spec: Partial<DaemonSetSpec>): Promise<void> {
-  const set = await cluster.get(daemonsets, 'default/agent');
-  await cluster.client.update(daemonsets, { ...set, spec: { ...set.spec, ...spec } });
-  await cluster.settle();
-}
+const change = (cluster: TestCluster, spec: object) => cluster.edit(daemonsets, 'default/agent', spec);
 
 t.test('a pod for every node, with affinity to it and the tolerations of daemons', async (t) => {
-  const cluster = await started(['a', 'b']);
+  await using cluster = await started(['a', 'b']);
   const created = await cluster.all(pods);
   t.same(created.map(targetNode).sort(), ['a', 'b']);
   t.match(
@@ -88,12 +84,11 @@ t.test('a pod for every node, with affinity to it and the tolerations of daemons
     ['a', 'b', 'c'],
     'a bound pod is left to the pod garbage collector',
   );
-  await cluster.stop();
 });
 
 t.test('node selector and taints decide where it runs', async (t) => {
   const template = podTemplate(labels);
-  const cluster = await started(['ssd-1', 'ssd-2', 'hdd-1'], {
+  await using cluster = await started(['ssd-1', 'ssd-2', 'hdd-1'], {
     template: { ...template, spec: { ...template.spec!, nodeSelector: { disk: 'ssd' } } },
   });
   await converge(cluster);
@@ -110,11 +105,10 @@ t.test('node selector and taints decide where it runs', async (t) => {
   await cluster.client.update(nodes, { ...taint('NoExecute'), metadata: repelling.metadata });
   await converge(cluster);
   t.same((await cluster.all(pods)).map(targetNode), ['ssd-1']);
-  await cluster.stop();
 });
 
 t.test('a rolling update takes one node at a time', async (t) => {
-  const cluster = await started(['a', 'b', 'c']);
+  await using cluster = await started(['a', 'b', 'c']);
   await converge(cluster);
   await change(cluster, { template: podTemplate(labels, 'agent:2') });
   for (let i = 0; i < 15; i++) {
@@ -127,11 +121,10 @@ t.test('a rolling update takes one node at a time', async (t) => {
   await converge(cluster);
   t.ok((await cluster.all(pods)).every((pod) => pod.spec.containers[0]?.image === 'agent:2'));
   t.equal((await cluster.all(pods)).length, 3);
-  await cluster.stop();
 });
 
 t.test('with surge the new pod comes before the old one goes', async (t) => {
-  const cluster = await started(['a', 'b'], {
+  await using cluster = await started(['a', 'b'], {
     updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } },
   });
   await converge(cluster);
@@ -140,17 +133,16 @@ t.test('with surge the new pod comes before the old one goes', async (t) => {
   await converge(cluster);
   t.ok((await cluster.all(pods)).every((pod) => pod.spec.containers[0]?.image === 'agent:2'));
   t.equal((await cluster.all(pods)).length, 2);
-  await cluster.stop();
 });
 
 t.test('OnDelete waits; a failed pod is replaced, more and more slowly', async (t) => {
-  const cluster = await started(['a'], { updateStrategy: { type: 'OnDelete' } });
+  await using cluster = await started(['a'], { updateStrategy: { type: 'OnDelete' } });
   await converge(cluster);
   await change(cluster, { template: podTemplate(labels, 'agent:2') });
   await converge(cluster);
   const [pod] = await cluster.all(pods);
   t.equal(pod?.spec.containers[0]?.image, 'agent:1');
-  await cluster.client.update(pods, { ...pod!, status: { phase: 'Failed' } }, { subresource: 'status' });
+  await cluster.setStatus(pods, pod!, { phase: 'Failed' });
   await converge(cluster);
   const [fresh] = await cluster.all(pods);
   t.not(fresh?.metadata.uid, pod?.metadata.uid);
@@ -158,35 +150,31 @@ t.test('OnDelete waits; a failed pod is replaced, more and more slowly', async (
   t.ok(
     (await cluster.eventTexts()).some((text) => text.startsWith('FailedDaemonPod Found failed daemon pod default/')),
   );
-  await cluster.stop();
 });
 
 t.test('a clock that is set back does not prolong the back-off for failed pods', async (t) => {
-  const cluster = await started(['a']);
+  await using cluster = await started(['a']);
   for (const jumpMs of [0, -3_600_000]) {
     await converge(cluster);
     cluster.clock.now = () => cluster.clock.elapsed() + jumpMs;
     const [pod] = await cluster.all(pods);
-    await cluster.client.update(pods, { ...pod!, status: { phase: 'Failed' } }, { subresource: 'status' });
+    await cluster.setStatus(pods, pod!, { phase: 'Failed' });
     await cluster.advance(5);
     t.same(
       (await cluster.all(pods)).map(({ metadata }) => metadata.uid === pod.metadata.uid),
       [false],
     );
   }
-  await cluster.stop();
 });
 
 t.test("the back-off for evicted pods ends with their node's disk pressure", async (t) => {
-  const cluster = await started(['a']);
-  const setTaints = (taints: object[]) =>
-    cluster.client.patch(nodes, { name: 'a' }, { spec: { taints } }, { type: 'merge' });
+  await using cluster = await started(['a']);
+  const setTaints = (taints: object[]) => cluster.patch(nodes, { name: 'a' }, { spec: { taints } });
   const phases = async () => (await cluster.all(pods)).map(({ status }) => status?.phase);
   await setTaints([{ key: 'node.kubernetes.io/disk-pressure', effect: 'NoSchedule' }]);
   for (let second = 0; second < 70; second++) {
     await schedule(cluster);
-    for (const pod of await cluster.all(pods))
-      await cluster.client.update(pods, { ...pod, status: { phase: 'Failed' } }, { subresource: 'status' });
+    for (const pod of await cluster.all(pods)) await cluster.setStatus(pods, pod, { phase: 'Failed' });
     await cluster.advance(1);
   }
   t.strictSame(await phases(), ['Failed']);
@@ -194,16 +182,14 @@ t.test("the back-off for evicted pods ends with their node's disk pressure", asy
   await setTaints([]);
   await cluster.advance(2);
   t.notMatch(await phases(), { 0: 'Failed' });
-  await cluster.stop();
 });
 
 t.test('a revision that spells out a zero is still current, unless the zero means something', async (t) => {
   const template = podTemplate(labels, 'agent:1');
   const withSpec = (more: Partial<Pod['spec']>) => ({ template: { ...template, spec: { ...template.spec, ...more } } });
-  const cluster = await started(['a'], withSpec({ hostNetwork: false }));
+  await using cluster = await started(['a'], withSpec({ hostNetwork: false }));
   await change(cluster, { template });
   t.equal((await cluster.all(controllerrevisions)).length, 1);
   await change(cluster, withSpec({ automountServiceAccountToken: false }));
   t.equal((await cluster.all(controllerrevisions)).length, 2);
-  await cluster.stop();
 });

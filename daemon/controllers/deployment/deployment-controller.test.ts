@@ -1,5 +1,6 @@
 import t from 'tap';
 import { findCondition } from '../../apimachinery/conditions.ts';
+import { workload } from '../../apimachinery/testing/objects.ts';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import { deployments, pods, replicasets } from '../../apimachinery/types/resources.ts';
 import { podTemplate, TestCluster } from '../testing/test-cluster.ts';
@@ -10,18 +11,9 @@ const labels = { app: 'web' };
 const controllers = ['deployment-controller', 'replicaset-controller'];
 
 function deployment(replicas: number, spec: Partial<Deployment['spec']> = {}): Deployment {
-  return {
-    metadata: { name: 'web', namespace: 'default' },
-    spec: {
-      replicas,
-      selector: { matchLabels: labels },
-      template: podTemplate(labels, 'app:1'),
-      strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: '25%', maxUnavailable: '25%' } },
-      revisionHistoryLimit: 10,
-      progressDeadlineSeconds: 600,
-      ...spec,
-    },
-  };
+  const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: '25%', maxUnavailable: '25%' } };
+  const defaults = { strategy, revisionHistoryLimit: 10, progressDeadlineSeconds: 600 };
+  return workload('web', { replicas, template: podTemplate(labels), ...defaults, ...spec });
 }
 
 async function started(seed: Deployment): Promise<TestCluster> {
@@ -31,21 +23,19 @@ async function started(seed: Deployment): Promise<TestCluster> {
   return cluster;
 }
 
-async function change(cluster: TestCluster, spec: Partial<Deployment['spec']>): Promise<void> {
-  const current = await cluster.get(deployments, 'default/web');
-  await cluster.client.update(deployments, { ...current, spec: { ...current.spec, ...spec } });
-  await cluster.settle();
-}
+const change = (cluster: TestCluster, spec: object) => cluster.edit(deployments, 'default/web', spec);
 
 async function sets(cluster: TestCluster): Promise<ReplicaSet[]> {
   return (await cluster.all(replicasets)).sort((a, b) => revision(a) - revision(b));
 }
 
+const sizes = async (cluster: TestCluster) => (await sets(cluster)).map((set) => set.spec.replicas);
+
 const revision = (object: Deployment | ReplicaSet): number =>
   Number(object.metadata.annotations?.[revisionAnnotation] ?? 0);
 
 t.test('creates a replica set and reports progress until all pods are available', async (t) => {
-  const cluster = await started(deployment(3));
+  await using cluster = await started(deployment(3));
   const [set] = await sets(cluster);
   t.match(set?.metadata, {
     name: /^web-[bcdfghjklmnpqrstvwxz2456789]+$/,
@@ -82,11 +72,10 @@ t.test('creates a replica set and reports progress until all pods are available'
   t.ok(
     (await cluster.eventTexts()).includes(`ScalingReplicaSet Scaled up replica set ${set?.metadata.name} from 0 to 3`),
   );
-  await cluster.stop();
 });
 
 t.test('a rolling update never leaves its bounds and keeps the old set', async (t) => {
-  const cluster = await started(deployment(8));
+  await using cluster = await started(deployment(8));
   await cluster.converge();
   await change(cluster, { template: podTemplate(labels, 'app:2') });
   for (let round = 0; round < 30; round++) {
@@ -103,11 +92,10 @@ t.test('a rolling update never leaves its bounds and keeps the old set', async (
   t.equal(current?.spec.replicas, 8);
   t.equal(revision(await cluster.get(deployments, 'default/web')), 2);
   t.ok((await cluster.all(pods)).every((pod) => pod.spec.containers[0]?.image === 'app:2'));
-  await cluster.stop();
 });
 
 t.test('rolling back reuses the old set under the next revision', async (t) => {
-  const cluster = await started(deployment(2));
+  await using cluster = await started(deployment(2));
   await cluster.converge();
   await change(cluster, { template: podTemplate(labels, 'app:2') });
   await cluster.converge();
@@ -121,11 +109,10 @@ t.test('rolling back reuses the old set under the next revision', async (t) => {
   t.equal(revision(back!), 3);
   t.equal(back?.metadata.annotations?.['deployment.kubernetes.io/revision-history'], '1');
   t.equal(revision(await cluster.get(deployments, 'default/web')), 3);
-  await cluster.stop();
 });
 
 t.test('goes on from the revision of a replica set that it adopts, however great', async (t) => {
-  const cluster = new TestCluster({ controllers });
+  await using cluster = new TestCluster({ controllers });
   cluster.client.seed(replicasets, {
     metadata: { name: 'a', namespace: 'default', labels, annotations: { [revisionAnnotation]: '3546343826724305832' } },
     spec: { replicas: 0, selector: { matchLabels: labels }, template: podTemplate(labels, 'app:0') },
@@ -135,11 +122,10 @@ t.test('goes on from the revision of a replica set that it adopts, however great
   await cluster.converge();
   const { metadata } = await cluster.get(deployments, 'default/web');
   t.equal(metadata.annotations?.[revisionAnnotation], '3546343826724305833');
-  await cluster.stop();
 });
 
 t.test('Recreate lets the last old pod go before the first new one comes', async (t) => {
-  const cluster = await started(deployment(3, { strategy: { type: 'Recreate' } }));
+  await using cluster = await started(deployment(3, { strategy: { type: 'Recreate' } }));
   await cluster.converge();
   await change(cluster, { template: podTemplate(labels, 'app:2') });
   for (let round = 0; round < 10; round++) {
@@ -150,30 +136,23 @@ t.test('Recreate lets the last old pod go before the first new one comes', async
   }
   await cluster.converge();
   t.equal((await cluster.all(pods)).filter((pod) => pod.spec.containers[0]?.image === 'app:2').length, 3);
-  await cluster.stop();
 });
 
 t.test('scaling in the middle of a rollout is spread over the sets in proportion', async (t) => {
-  const cluster = await started(
+  await using cluster = await started(
     deployment(10, { strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 3, maxUnavailable: 2 } } }),
   );
   await cluster.converge();
   cluster.becomesReady = (pod) => pod.spec.containers[0]?.image !== 'app:bad';
   await change(cluster, { template: podTemplate(labels, 'app:bad') });
   await cluster.converge();
-  const before = (await sets(cluster)).map((set) => set.spec.replicas);
-  t.same(before, [8, 5]);
+  t.same(await sizes(cluster), [8, 5]);
   await change(cluster, { replicas: 15 });
-  await cluster.settle();
-  t.same(
-    (await sets(cluster)).map((set) => set.spec.replicas),
-    [11, 7],
-  );
-  await cluster.stop();
+  t.same(await sizes(cluster), [11, 7]);
 });
 
 t.test('a rollout without progress times out', async (t) => {
-  const cluster = await started(deployment(1, { progressDeadlineSeconds: 10 }));
+  await using cluster = await started(deployment(1, { progressDeadlineSeconds: 10 }));
   cluster.becomesReady = () => false;
   await cluster.runPods();
   await cluster.advance(15);
@@ -191,19 +170,15 @@ t.test('a rollout without progress times out', async (t) => {
     status: 'True',
     reason: 'NewReplicaSetAvailable',
   });
-  await cluster.stop();
 });
 
 t.test('paused: scales, does not roll out; resumed: rolls out', async (t) => {
-  const cluster = await started(deployment(2));
+  await using cluster = await started(deployment(2));
   await cluster.converge();
   await change(cluster, { paused: true, template: podTemplate(labels, 'app:2'), replicas: 4 });
   await cluster.converge();
   const paused = await cluster.get(deployments, 'default/web');
-  t.same(
-    (await sets(cluster)).map((set) => set.spec.replicas),
-    [4],
-  );
+  t.same(await sizes(cluster), [4]);
   t.match(findCondition(paused.status?.conditions, 'Progressing'), {
     status: 'Unknown',
     reason: 'DeploymentPaused',
@@ -211,30 +186,24 @@ t.test('paused: scales, does not roll out; resumed: rolls out', async (t) => {
   });
   await change(cluster, { paused: false });
   await cluster.converge();
-  t.same(
-    (await sets(cluster)).map((set) => set.spec.replicas),
-    [0, 4],
-  );
-  await cluster.stop();
+  t.same(await sizes(cluster), [0, 4]);
 });
 
 t.test('deletes history beyond the limit', async (t) => {
-  const cluster = await started(deployment(1, { revisionHistoryLimit: 1 }));
+  await using cluster = await started(deployment(1, { revisionHistoryLimit: 1 }));
   await cluster.converge();
   for (const image of ['app:2', 'app:3', 'app:4']) {
     await change(cluster, { template: podTemplate(labels, image) });
     await cluster.converge();
   }
   t.same((await sets(cluster)).map(revision), [3, 4]);
-  await cluster.stop();
 });
 
 t.test('a name taken by another template moves the hash', async (t) => {
-  const cluster = await started(deployment(1));
+  await using cluster = await started(deployment(1));
   const [own] = await sets(cluster);
-  await cluster.stop();
 
-  const other = new TestCluster({ controllers });
+  await using other = new TestCluster({ controllers });
   other.client.seed(replicasets, {
     metadata: { name: own!.metadata.name!, namespace: 'default', labels: { app: 'someone-else' } },
     spec: {
@@ -248,7 +217,6 @@ t.test('a name taken by another template moves the hash', async (t) => {
   await other.converge();
   t.equal((await other.get(deployments, 'default/web')).status?.collisionCount, 1);
   t.equal((await other.all(pods)).length, 1);
-  await other.stop();
 });
 
 t.test('a set with the exact template is preferred to an older one with equal quantities', async (t) => {

@@ -2,35 +2,24 @@ import t from 'tap';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import { customKind } from '../../apimachinery/testing/custom-kind.ts';
+import { pod, workload } from '../../apimachinery/testing/objects.ts';
 import type { ClusterRole } from '../../apimachinery/types/rbac-v1.ts';
 import { clusterroles, poddisruptionbudgets, pods, replicasets } from '../../apimachinery/types/resources.ts';
 import { aggregatedRules } from '../rbac/clusterrole-aggregation.ts';
-import { podTemplate, TestCluster } from '../testing/test-cluster.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
 
 const labels = { app: 'web' };
+const key = { namespace: 'default', name: 'web' };
 
 async function started(spec: object, ready: number, replicas = 4): Promise<TestCluster> {
   const cluster = new TestCluster({ controllers: ['disruption-controller'] });
-  const [set] = cluster.client.seed(replicasets, {
-    metadata: { name: 'web', namespace: 'default' },
-    spec: { replicas, selector: { matchLabels: labels }, template: podTemplate(labels) },
-  });
+  const [set] = cluster.client.seed(replicasets, workload('web', { replicas }));
+  const metadata = { labels, ownerReferences: [makeControllerReference(replicasets, set!)] };
   for (let i = 0; i < replicas; i++) {
-    cluster.client.seed(pods, {
-      metadata: {
-        name: `web-${i}`,
-        namespace: 'default',
-        labels,
-        ownerReferences: [makeControllerReference(replicasets, set!)],
-      },
-      spec: { containers: [] },
-      status: { phase: 'Running', conditions: [{ type: 'Ready', status: i < ready ? 'True' : 'False' }] },
-    });
+    const status = { phase: 'Running', conditions: [{ type: 'Ready', status: i < ready ? 'True' : 'False' }] };
+    cluster.client.seed(pods, pod(`web-${i}`, {}, metadata, status));
   }
-  cluster.client.seed(poddisruptionbudgets, {
-    metadata: { name: 'web', namespace: 'default' },
-    spec: { selector: { matchLabels: labels }, ...spec },
-  });
+  cluster.client.seed(poddisruptionbudgets, { metadata: key, spec: { selector: { matchLabels: labels }, ...spec } });
   await cluster.start();
   return cluster;
 }
@@ -45,7 +34,7 @@ t.test('counts what may go', async (t) => {
     [{ maxUnavailable: 1 }, 3, 0, 3],
     [{ maxUnavailable: '50%' }, 3, 1, 2],
   ] as const) {
-    const cluster = await started(spec, ready);
+    await using cluster = await started(spec, ready);
     const status = await statusOf(cluster);
     t.match(
       status,
@@ -62,42 +51,28 @@ t.test('counts what may go', async (t) => {
       status: allowed > 0 ? 'True' : 'False',
       reason: allowed > 0 ? 'SufficientPods' : 'InsufficientPods',
     });
-    await cluster.stop();
   }
 });
 
 t.test('an eviction under way counts until the pod goes, or for two minutes', async (t) => {
-  const cluster = await started({ minAvailable: 2 }, 4);
-  const budget = await cluster.get(poddisruptionbudgets, 'default/web');
-  await cluster.client.update(
-    poddisruptionbudgets,
-    {
-      ...budget,
-      status: { ...budget.status!, disruptionsAllowed: 1, disruptedPods: { 'web-0': '2026-01-01T00:00:00Z' } },
-    },
-    { subresource: 'status' },
-  );
+  await using cluster = await started({ minAvailable: 2 }, 4);
+  const disruptedPods = { 'web-0': '2026-01-01T00:00:00Z' };
+  await cluster.patchStatus(poddisruptionbudgets, key, { disruptionsAllowed: 1, disruptedPods });
   await cluster.settle();
   t.match(await statusOf(cluster), { disruptionsAllowed: 1, currentHealthy: 3 });
   await cluster.advance(125);
   t.match(await statusOf(cluster), { disruptionsAllowed: 2, currentHealthy: 4 });
   t.equal((await statusOf(cluster))?.disruptedPods, undefined);
-  await cluster.stop();
 });
 
 t.test('fails safe when the owners cannot be asked', async (t) => {
-  const cluster = await started({ maxUnavailable: 1 }, 4);
-  await cluster.client.delete(replicasets, { namespace: 'default', name: 'web' });
-  const budget = await cluster.get(poddisruptionbudgets, 'default/web');
-  await cluster.client.update(poddisruptionbudgets, {
-    ...budget,
-    metadata: { ...budget.metadata, labels: { touched: '' } },
-  });
+  await using cluster = await started({ maxUnavailable: 1 }, 4);
+  await cluster.client.delete(replicasets, key);
+  await cluster.patch(poddisruptionbudgets, key, { metadata: { labels: { touched: '' } } });
   await cluster.settle();
   const status = await statusOf(cluster);
   t.equal(status?.disruptionsAllowed, 0);
   t.equal(findCondition(status?.conditions, 'DisruptionAllowed')?.reason, 'SyncFailed');
-  await cluster.stop();
 });
 
 t.test('aggregates the rules of selected cluster roles', async (t) => {
@@ -114,19 +89,18 @@ t.test('aggregates the rules of selected cluster roles', async (t) => {
     { apiGroups: [''], resources: ['pods'], verbs: ['get'] },
     { apiGroups: [''], resources: ['pods'], verbs: ['list'] },
   ]);
-  const cluster = new TestCluster({ controllers: ['clusterrole-aggregation-controller'] });
+  await using cluster = new TestCluster({ controllers: ['clusterrole-aggregation-controller'] });
   cluster.client.seed(clusterroles, view, role('a', 'get', true));
   await cluster.start();
   t.equal((await cluster.get(clusterroles, 'view')).rules?.length, 1);
   cluster.client.seed(clusterroles, role('b', 'list', true));
   await cluster.settle();
   t.equal((await cluster.get(clusterroles, 'view')).rules?.length, 2);
-  await cluster.stop();
 });
 
 t.test('follows the scale of a custom owner, whatever owns a finished pod', async (t) => {
   const databases = customKind('Database', ['scale']);
-  const cluster = new TestCluster({ controllers: ['disruption-controller'], resources: () => [databases] });
+  await using cluster = new TestCluster({ controllers: ['disruption-controller'], resources: () => [databases] });
   const metadata = { name: 'web', namespace: 'default', labels };
   const [database] = cluster.client.seed(databases, { metadata, spec: { replicas: 1 } });
   for (const [phase, kind, uid] of [
@@ -134,11 +108,7 @@ t.test('follows the scale of a custom owner, whatever owns a finished pod', asyn
     ['Succeeded', 'Backup', 'other'],
   ]) {
     const ownerReferences = [{ ...makeControllerReference(databases, database!), kind, uid }];
-    cluster.client.seed(pods, {
-      metadata: { ...metadata, name: phase, ownerReferences },
-      spec: { containers: [] },
-      status: { phase },
-    });
+    cluster.client.seed(pods, pod(phase, {}, { labels, ownerReferences }, { phase }));
   }
   cluster.client.seed(poddisruptionbudgets, {
     metadata,
@@ -149,5 +119,4 @@ t.test('follows the scale of a custom owner, whatever owns a finished pod', asyn
   await cluster.client.update(databases, { ...database, spec: { replicas: 3 } });
   await cluster.advance(10);
   t.equal((await statusOf(cluster))?.expectedPods, 3);
-  await cluster.stop();
 });

@@ -45,7 +45,7 @@ async function started(seed: Service, members: readonly Pod[], ...controllers: s
 }
 
 t.test('one slice with the service labels, ports, conditions, zone and target', async (t) => {
-  const cluster = await started(service(), [backendPod(1), backendPod(2, { ready: false })]);
+  await using cluster = await started(service(), [backendPod(1), backendPod(2, { ready: false })]);
   const slices = await cluster.all(endpointslices);
   t.equal(slices.length, 1);
   t.match(slices[0], {
@@ -72,37 +72,29 @@ t.test('one slice with the service labels, ports, conditions, zone and target', 
     targetRef: { kind: 'Pod', namespace: 'default' },
   });
   t.match(byName.get('web-2')?.conditions, { ready: false, serving: false, terminating: false });
-  await cluster.stop();
 });
 
 t.test('100 endpoints a slice; a change writes one slice only', async (t) => {
-  const cluster = await started(
+  await using cluster = await started(
     service(),
     Array.from({ length: 250 }, (_, i) => backendPod(i)),
   );
   const sizes = (await cluster.all(endpointslices)).map((slice) => slice.endpoints?.length).sort();
   t.same(sizes, [100, 100, 50]);
   cluster.client.actions.length = 0;
-  const changed = await cluster.get(pods, 'default/web-7');
-  await cluster.client.update(
-    pods,
-    { ...changed, status: backendPod(7, { ready: false }).status! },
-    { subresource: 'status' },
-  );
+  await cluster.setStatus(pods, await cluster.get(pods, 'default/web-7'), backendPod(7, { ready: false }).status!);
   await cluster.settle();
   t.equal(cluster.client.actions.filter((action) => action.resource === 'endpointslices').length, 1);
-  await cluster.stop();
 });
 
 t.test('pods with different named ports live in different slices', async (t) => {
-  const cluster = await started(service(), [backendPod(1), backendPod(2, { port: 9090 })]);
+  await using cluster = await started(service(), [backendPod(1), backendPod(2, { port: 9090 })]);
   const ports = (await cluster.all(endpointslices)).map((slice) => slice.ports?.[0]?.port).sort();
   t.same(ports, [8080, 9090]);
-  await cluster.stop();
 });
 
 t.test('a service without pods has one empty slice, reused for the first pod', async (t) => {
-  const cluster = await started(service({ clusterIP: 'None', clusterIPs: ['None'] }), []);
+  await using cluster = await started(service({ clusterIP: 'None', clusterIPs: ['None'] }), []);
   const [empty] = await cluster.all(endpointslices);
   t.same(empty?.endpoints, []);
   t.equal(empty?.metadata.labels?.['service.kubernetes.io/headless'], '');
@@ -112,11 +104,10 @@ t.test('a service without pods has one empty slice, reused for the first pod', a
   t.equal(slices.length, 1);
   t.equal(slices[0]?.metadata.uid, empty?.metadata.uid);
   t.equal(slices[0]?.endpoints?.length, 1);
-  await cluster.stop();
 });
 
 t.test('a terminating pod that still serves says so; a gone one leaves', async (t) => {
-  const cluster = await started(service(), [backendPod(1), backendPod(2)]);
+  await using cluster = await started(service(), [backendPod(1), backendPod(2)]);
   await cluster.client.delete(pods, { namespace: 'default', name: 'web-1' });
   await cluster.settle();
   const find = async () =>
@@ -125,13 +116,12 @@ t.test('a terminating pod that still serves says so; a gone one leaves', async (
   await cluster.client.delete(pods, { namespace: 'default', name: 'web-1' }, { gracePeriodSeconds: 0 });
   await cluster.settle();
   t.equal(await find(), undefined);
-  await cluster.stop();
 });
 
 t.test('dual-stack: a slice per address family', async (t) => {
   const member = backendPod(1);
   member.status!.podIPs = [{ ip: '10.244.0.2' }, { ip: 'fd00::2' }];
-  const cluster = await started(service({ ipFamilies: ['IPv4', 'IPv6'] }), [member]);
+  await using cluster = await started(service({ ipFamilies: ['IPv4', 'IPv6'] }), [member]);
   const found = (await cluster.all(endpointslices))
     .map((slice) => [slice.addressType, slice.endpoints?.[0]?.addresses])
     .sort();
@@ -139,11 +129,10 @@ t.test('dual-stack: a slice per address family', async (t) => {
     ['IPv4', ['10.244.0.2']],
     ['IPv6', ['fd00::2']],
   ]);
-  await cluster.stop();
 });
 
 t.test('a slice changed by hand is put right; one without a selector is left alone', async (t) => {
-  const cluster = await started(service(), [backendPod(1)]);
+  await using cluster = await started(service(), [backendPod(1)]);
   const [slice] = await cluster.all(endpointslices);
   await cluster.client.update(endpointslices, { ...slice!, endpoints: [] });
   await cluster.settle();
@@ -151,11 +140,10 @@ t.test('a slice changed by hand is put right; one without a selector is left alo
   await cluster.client.delete(endpointslices, { namespace: 'default', name: slice?.metadata.name ?? '' });
   await cluster.settle();
   t.equal((await cluster.all(endpointslices)).length, 1);
-  await cluster.stop();
 });
 
 t.test('restarts in the middle of changes neither lose nor double an endpoint', async (t) => {
-  const cluster = await started(service(), []);
+  await using cluster = await started(service(), []);
   for (let i = 0; i < 130; i++) {
     cluster.client.seed(pods, backendPod(i));
     if (i % 20 === 0) await cluster.restart();
@@ -167,7 +155,6 @@ t.test('restarts in the middle of changes neither lose nor double an endpoint', 
     .flatMap((slice) => slice.endpoints ?? [])
     .map((e) => `default/${e.targetRef?.name}`);
   t.same(names.sort(), await cluster.names(pods));
-  await cluster.stop();
 });
 
 t.test('the Endpoints object: ready and not ready addresses, ports, and its end with the service', async (t) => {
@@ -175,7 +162,7 @@ t.test('the Endpoints object: ready and not ready addresses, ports, and its end 
     { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' },
     { name: 'admin', port: 81, targetPort: 9000, protocol: 'TCP' },
   ];
-  const cluster = await started(
+  await using cluster = await started(
     service({ ports }),
     [backendPod(1), backendPod(2, { ready: false })],
     'endpoints-controller',
@@ -195,11 +182,10 @@ t.test('the Endpoints object: ready and not ready addresses, ports, and its end 
   await cluster.client.delete(services, { namespace: 'default', name: 'web' });
   await cluster.settle();
   t.same(await cluster.names(endpoints), []);
-  await cluster.stop();
 });
 
 t.test('Endpoints without a Service: those found at the start go, those made later stay', async (t) => {
-  const cluster = new TestCluster({ controllers: ['endpoints-controller'] });
+  await using cluster = new TestCluster({ controllers: ['endpoints-controller'] });
   const lone = (name: string) => ({ metadata: { name, namespace: 'default' }, subsets: [] });
   cluster.client.seed(endpoints, lone('left-behind'));
   await cluster.start();
@@ -209,12 +195,11 @@ t.test('Endpoints without a Service: those found at the start go, those made lat
   await cluster.client.update(endpoints, { ...made, subsets: [{ addresses: [{ ip: '192.0.2.1' }] }] });
   await cluster.settle();
   t.same(await cluster.names(endpoints), ['default/by-hand']);
-  await cluster.stop();
 });
 
 t.test('Endpoints written by hand are mirrored until they go', async (t) => {
   const bare: Service = { metadata: { name: 'db', namespace: 'default' }, spec: { ports: [{ port: 5432 }] } };
-  const cluster = await started(bare, [], 'endpointslice-mirroring-controller', 'endpointslice-controller');
+  await using cluster = await started(bare, [], 'endpointslice-mirroring-controller', 'endpointslice-controller');
   const [written] = cluster.client.seed(endpoints, {
     metadata: { name: 'db', namespace: 'default', labels: { by: 'hand' } },
     subsets: [
@@ -260,7 +245,6 @@ t.test('Endpoints written by hand are mirrored until they go', async (t) => {
   await cluster.client.delete(endpoints, { namespace: 'default', name: 'db' });
   await cluster.settle();
   t.same(await cluster.names(endpointslices), []);
-  await cluster.stop();
 });
 
 t.test('Endpoints over capacity keep a share of each subset', async (t) => {

@@ -44,8 +44,7 @@ t.test('hints are withheld with a reason', async (t) => {
 });
 
 t.test('topology-mode wins over trafficDistribution, and follows the nodes', async (t) => {
-  const cluster = new TestCluster({ controllers: ['endpointslice-controller'] });
-  t.teardown(() => cluster.stop());
+  await using cluster = new TestCluster({ controllers: ['endpointslice-controller'] });
   const { client } = cluster;
   client.seed(nodes, node('a'), node('b'));
   const service = (name: string, annotations: Record<string, string>) => ({
@@ -78,8 +77,7 @@ t.test('topology-mode wins over trafficDistribution, and follows the nodes', asy
     endpoints: [...'aaab'].map((name) => ({ hints: { forNodes: [{ name }] } })),
   });
 
-  const setCpu = (cpu: string) =>
-    client.patch(nodes, { name: 'a' }, { status: { allocatable: { cpu } } }, { type: 'merge', subresource: 'status' });
+  const setCpu = (cpu: string) => cluster.patchStatus(nodes, { name: 'a' }, { allocatable: { cpu } });
   await setCpu('3');
   t.equal(hintsOf((await sliceOf('auto')).endpoints), 'aaab');
   await setCpu('100');

@@ -16,7 +16,7 @@ async function serve(t, places: string, { spec = recreate, fields = {}, service 
   await cluster.deploy(places, spec, fields);
   for (const [index, pod] of (await cluster.all(pods)).entries()) {
     const status = { podIPs: [{ ip: `10.244.${index}.2` }] };
-    await cluster.client.patch(pods, objectKey(pod), { status }, { type: 'merge', subresource: 'status' });
+    await cluster.patchStatus(pods, objectKey(pod), status);
   }
 
   const slice = async () => {
@@ -35,7 +35,7 @@ async function serve(t, places: string, { spec = recreate, fields = {}, service 
     choice: async () => (await slice()).metadata.annotations?.[annotation],
     optOut: async () => {
       const metadata = { annotations: { [annotation]: 'false' } };
-      await cluster.client.patch(pods, objectKey(await cluster.podOn('a')), { metadata }, { type: 'merge' });
+      await cluster.patch(pods, objectKey(await cluster.podOn('a')), { metadata });
     },
   };
 }

@@ -4,9 +4,10 @@ import { apiError } from '../../apimachinery/api-error.ts';
 import { makeControllerReference, makeOwnerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { customKind } from '../../apimachinery/testing/custom-kind.ts';
+import { workload } from '../../apimachinery/testing/objects.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, deployments, nodes, pods, replicasets } from '../../apimachinery/types/resources.ts';
-import { podTemplate, TestCluster } from '../testing/test-cluster.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
 
 const settings = { resources: () => [configmaps, deployments, replicasets, pods, nodes] };
 
@@ -23,11 +24,8 @@ function map(name: string, ...owners: KubernetesObject[]): ConfigMap {
 }
 
 t.test('deletes what has lost its owner, and what that owned in turn', async (t) => {
-  const c = cluster('deployment-controller', 'replicaset-controller');
-  c.client.seed(deployments, {
-    metadata: { name: 'web', namespace: 'default' },
-    spec: { replicas: 2, selector: { matchLabels: { app: 'web' } }, template: podTemplate({ app: 'web' }) },
-  });
+  await using c = cluster('deployment-controller', 'replicaset-controller');
+  c.client.seed(deployments, workload('web', { replicas: 2 }));
   await c.start();
   await c.converge();
   t.equal((await c.all(pods)).length, 2);
@@ -35,29 +33,26 @@ t.test('deletes what has lost its owner, and what that owned in turn', async (t)
   await c.converge();
   t.same(await c.names(replicasets), []);
   t.same(await c.names(pods), []);
-  await c.stop();
 });
 
 t.test('an object whose owner went before the collector started is found by asking for the owner', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   c.client.seed(configmaps, map('child', { metadata: { name: 'gone', uid: 'no-such-uid' } }));
   await c.start();
   await c.advance(1);
   t.same(await c.names(configmaps), []);
-  await c.stop();
 });
 
 t.test('a new owner of the old name is not the owner', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   c.client.seed(configmaps, map('owner'), map('child', { metadata: { name: 'owner', uid: 'an-earlier-one' } }));
   await c.start();
   await c.advance(1);
   t.same(await c.names(configmaps), ['default/owner']);
-  await c.stop();
 });
 
 t.test('one owner left keeps the object and loses the reference to the other', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   const [first, second] = c.client.seed(configmaps, map('first'), map('second'));
   c.client.seed(configmaps, map('child', first!, second!));
   await c.start();
@@ -68,11 +63,10 @@ t.test('one owner left keeps the object and loses the reference to the other', a
     child.metadata.ownerReferences?.map((reference) => reference.name),
     ['second'],
   );
-  await c.stop();
 });
 
 t.test('orphaning lets the dependents live', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   const [owner] = c.client.seed(configmaps, map('owner'));
   c.client.seed(configmaps, map('child', owner!));
   await c.start();
@@ -80,11 +74,10 @@ t.test('orphaning lets the dependents live', async (t) => {
   await c.advance(2);
   t.same(await c.names(configmaps), ['default/child']);
   t.same((await c.get(configmaps, 'default/child')).metadata.ownerReferences, []);
-  await c.stop();
 });
 
 t.test('foreground deletion: the owner goes last', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   const [owner] = c.client.seed(configmaps, map('owner'));
   const child = map('child', owner!);
   c.client.seed(configmaps, { ...child, metadata: { ...child.metadata, finalizers: ['example.com/hold'] } });
@@ -97,11 +90,10 @@ t.test('foreground deletion: the owner goes last', async (t) => {
   await c.client.update(configmaps, { ...held, metadata: { ...held.metadata, finalizers: [] } });
   await c.advance(2);
   t.same(await c.names(configmaps), []);
-  await c.stop();
 });
 
 t.test('a circle of blocking owners is deleted in the foreground all the same', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   const uid = (name: string) => ({ metadata: { name, namespace: 'default', uid: `uid-of-${name}` } });
   const inCircle = (name: string, owner: string): ConfigMap => {
     const object = map(name, uid(owner));
@@ -112,11 +104,10 @@ t.test('a circle of blocking owners is deleted in the foreground all the same', 
   await c.client.delete(configmaps, { namespace: 'default', name: 'a' }, { propagationPolicy: 'Foreground' });
   await c.advance(5);
   t.same(await c.names(configmaps), []);
-  await c.stop();
 });
 
 t.test('a cluster-scoped object with a namespaced owner is left alone', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   c.client.seed(nodes, {
     metadata: {
       name: 'n',
@@ -127,11 +118,10 @@ t.test('a cluster-scoped object with a namespaced owner is left alone', async (t
   await c.start();
   await c.advance(5);
   t.same(await c.names(nodes), ['n']);
-  await c.stop();
 });
 
 t.test('a copy in another namespace goes, and says nothing about the owner of the original', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   const [owner, other] = c.client.seed(configmaps, map('owner'), map('other'));
   const original = map('child', owner!, other!);
   c.client.seed(configmaps, original, { metadata: { ...original.metadata, namespace: 'copy' } });
@@ -142,13 +132,13 @@ t.test('a copy in another namespace goes, and says nothing about the owner of th
   await c.client.delete(configmaps, { namespace: 'default', name: 'other' });
   await c.advance(1);
   t.same(await c.names(configmaps), ['default/child', 'default/owner']);
-  await c.stop();
 });
 
 const widgets = customKind('Widget');
+const serving = (resources) => new TestCluster({ controllers: ['garbage-collector-controller'], resources });
 
 t.test('an object that is orphaned while its owner is read stays', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   const [child] = c.client.seed(configmaps, map('child', { metadata: { name: 'gone', uid: 'gone' } }));
   c.client.react(({ verb }) => {
     if (verb === 'delete') c.client.seed(configmaps, { metadata: { ...child!.metadata, ownerReferences: [] } });
@@ -156,7 +146,6 @@ t.test('an object that is orphaned while its owner is read stays', async (t) => 
   await c.start();
   await c.advance(2);
   t.same(await c.names(configmaps), ['default/child']);
-  await c.stop();
 });
 
 for (const [what, error] of [
@@ -164,10 +153,7 @@ for (const [what, error] of [
   ['a proxy', apiError('NotFound', 'no route')],
 ] as const)
   t.test(`the 404 of ${what} says nothing about an owner`, async (t) => {
-    const c = new TestCluster({
-      controllers: ['garbage-collector-controller'],
-      resources: () => [configmaps, widgets],
-    });
+    await using c = serving(() => [configmaps, widgets]);
     const ownerReferences = [makeOwnerReference(widgets, c.client.seed(widgets, map('owner'))[0]!)];
     c.client.seed(configmaps, { metadata: { namespace: 'default', name: 'child', ownerReferences } });
     c.client.react(({ resource }) => {
@@ -176,7 +162,6 @@ for (const [what, error] of [
     await c.start();
     await c.advance(2);
     t.same(await c.names(configmaps), ['default/child']);
-    await c.stop();
   });
 
 for (const [propagationPolicy, left] of [
@@ -185,7 +170,7 @@ for (const [propagationPolicy, left] of [
 ] as const) {
   t.test(`${propagationPolicy} reaches a dependent that no feed has shown`, async (t) => {
     const served = [configmaps];
-    const c = new TestCluster({ controllers: ['garbage-collector-controller'], resources: () => served });
+    await using c = serving(() => served);
     const [owner] = c.client.seed(configmaps, map('owner'));
     await c.start();
     served.push(widgets);
@@ -195,13 +180,12 @@ for (const [propagationPolicy, left] of [
       await c.advance(seconds);
       t.same([await c.names(configmaps), await c.names(widgets)], [[], left]);
     }
-    await c.stop();
   });
 }
 
 t.test('a resource that is withdrawn deletes nothing, and is followed in its next version', async (t) => {
   let served = [configmaps, widgets];
-  const c = new TestCluster({ controllers: ['garbage-collector-controller'], resources: () => served });
+  await using c = serving(() => served);
   const ownerReferences = [makeOwnerReference(widgets, c.client.seed(widgets, map('owner'))[0]!)];
   c.client.seed(configmaps, { metadata: { namespace: 'default', name: 'child', ownerReferences } });
   await c.start();
@@ -212,12 +196,11 @@ t.test('a resource that is withdrawn deletes nothing, and is followed in its nex
   served = [configmaps, { ...widgets, version: 'v2' }];
   await c.advance(31);
   t.same(await c.names(configmaps), []);
-  await c.stop();
 });
 
 for (const verb of ['list', 'patch'])
   t.test(`while ${verb} fails, orphaning keeps the owner and its dependents`, async (t) => {
-    const c = cluster();
+    await using c = cluster();
     const [owner] = c.client.seed(configmaps, map('owner'));
     c.client.seed(configmaps, map('child', owner!));
     await c.start();
@@ -231,12 +214,11 @@ for (const verb of ['list', 'patch'])
     heal();
     await c.advance(20);
     t.same(await c.names(configmaps), ['default/child']);
-    await c.stop();
   });
 
 for (const reason of ['InternalError', 'Forbidden'] as const)
   t.test(`an owner whose read fails with ${reason} is not taken for gone`, async (t) => {
-    const c = cluster();
+    await using c = cluster();
     c.client.seed(configmaps, map('child', { metadata: { name: 'gone', uid: 'gone' } }));
     const heal = c.client.react(({ key }) => {
       if (key === 'default/gone') throw apiError(reason, 'no answer');
@@ -247,13 +229,12 @@ for (const reason of ['InternalError', 'Forbidden'] as const)
     heal();
     await c.advance(31);
     t.same(await c.names(configmaps), []);
-    await c.stop();
   });
 
 t.test('orphaning waits for an unavailable API, whose objects may be dependents', async (t) => {
   const unavailable = ['example.com/v1'];
   const controllers = ['garbage-collector-controller'];
-  const c = new TestCluster({ controllers, ...settings, unavailableApis: () => unavailable });
+  await using c = new TestCluster({ controllers, ...settings, unavailableApis: () => unavailable });
   c.client.seed(configmaps, map('owner'));
   await c.start();
   await c.client.delete(configmaps, { namespace: 'default', name: 'owner' }, { propagationPolicy: 'Orphan' });
@@ -263,11 +244,10 @@ t.test('orphaning waits for an unavailable API, whose objects may be dependents'
   unavailable.pop();
   await c.advance(31);
   t.same(await c.names(configmaps), []);
-  await c.stop();
 });
 
 t.test('orphaning skips a built-in resource that is not served', async (t) => {
-  const c = cluster();
+  await using c = cluster();
   c.client.seed(configmaps, map('owner'));
   await c.start();
   c.client.react(({ resource }) => {
@@ -276,5 +256,4 @@ t.test('orphaning skips a built-in resource that is not served', async (t) => {
   await c.client.delete(configmaps, { namespace: 'default', name: 'owner' }, { propagationPolicy: 'Orphan' });
   await c.advance(2);
   t.same(await c.names(configmaps), []);
-  await c.stop();
 });

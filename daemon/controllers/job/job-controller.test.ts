@@ -3,7 +3,7 @@ import { apiError } from '../../apimachinery/api-error.ts';
 import { findCondition } from '../../apimachinery/conditions.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Job, JobSpec } from '../../apimachinery/types/batch-v1.ts';
-import type { ContainerStatus, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { jobs, pods } from '../../apimachinery/types/resources.ts';
 import { podTemplate, TestCluster } from '../testing/test-cluster.ts';
 
@@ -40,19 +40,11 @@ async function running(cluster: TestCluster): Promise<Pod[]> {
 async function finish(cluster: TestCluster, pod: Pod, exitCode: number): Promise<void> {
   const latest = await cluster.get(pods, `default/${pod.metadata.name}`);
   const finishedAt = formatTime(new Date(cluster.clock.now()));
-  const status: ContainerStatus = {
-    name: 'app',
-    image: '',
-    imageID: '',
-    ready: false,
-    restartCount: 0,
-    state: { terminated: { exitCode, finishedAt } },
-  };
-  await cluster.client.update(
-    pods,
-    { ...latest, status: { phase: exitCode === 0 ? 'Succeeded' : 'Failed', containerStatuses: [status] } },
-    { subresource: 'status' },
-  );
+  const status = { name: 'app', restartCount: 0, state: { terminated: { exitCode, finishedAt } } };
+  await cluster.setStatus(pods, latest, {
+    phase: exitCode === 0 ? 'Succeeded' : 'Failed',
+    containerStatuses: [status],
+  });
   await cluster.settle();
 }
 
@@ -61,7 +53,7 @@ async function statusOf(cluster: TestCluster): Promise<NonNullable<Job['status']
 }
 
 t.test('runs up to parallelism pods until completions have succeeded', async (t) => {
-  const cluster = await started(job({ completions: 3, parallelism: 2 }));
+  await using cluster = await started(job({ completions: 3, parallelism: 2 }));
   t.equal((await running(cluster)).length, 2);
   t.match((await cluster.all(pods))[0]?.metadata, { finalizers: ['batch.kubernetes.io/job-tracking'], name: /^work-/ });
   t.match(await statusOf(cluster), { active: 2, ready: 0, startTime: /T/ });
@@ -83,11 +75,10 @@ t.test('runs up to parallelism pods until completions have succeeded', async (t)
     'finalizers are off',
   );
   t.ok((await cluster.eventTexts()).includes('Completed Job completed'));
-  await cluster.stop();
 });
 
 t.test('failures back off and end the job at the limit', async (t) => {
-  const cluster = await started(job({ completions: 1, backoffLimit: 1 }));
+  await using cluster = await started(job({ completions: 1, backoffLimit: 1 }));
   await finish(cluster, (await running(cluster))[0]!, 1);
   t.equal((await running(cluster)).length, 0, 'waits before it tries again');
   t.match(await statusOf(cluster), { failed: 1 });
@@ -102,11 +93,10 @@ t.test('failures back off and end the job at the limit', async (t) => {
     message: 'Job has reached the specified backoff limit',
   });
   t.match(findCondition(status.conditions, 'FailureTarget'), { status: 'True', reason: 'BackoffLimitExceeded' });
-  await cluster.stop();
 });
 
 t.test('the deadline stops what runs', async (t) => {
-  const cluster = await started(job({ completions: 2, parallelism: 2, activeDeadlineSeconds: 30 }));
+  await using cluster = await started(job({ completions: 2, parallelism: 2, activeDeadlineSeconds: 30 }));
   await cluster.runPods();
   await cluster.advance(31);
   await cluster.converge();
@@ -116,11 +106,10 @@ t.test('the deadline stops what runs', async (t) => {
     message: 'Job was active longer than specified deadline',
   });
   t.same(await cluster.names(pods), []);
-  await cluster.stop();
 });
 
 t.test('an indexed job completes each index once', async (t) => {
-  const cluster = await started(job({ completions: 4, parallelism: 2, completionMode: 'Indexed' }));
+  await using cluster = await started(job({ completions: 4, parallelism: 2, completionMode: 'Indexed' }));
   const [first] = await running(cluster);
   t.match(first?.metadata, {
     name: /^work-0-/,
@@ -135,11 +124,10 @@ t.test('an indexed job completes each index once', async (t) => {
   const status = await statusOf(cluster);
   t.equal(status.completedIndexes, '0-3');
   t.ok(findCondition(status.conditions, 'Complete'));
-  await cluster.stop();
 });
 
 t.test('backoffLimitPerIndex fails an index without failing the others', async (t) => {
-  const cluster = await started(
+  await using cluster = await started(
     job({
       completions: 2,
       parallelism: 2,
@@ -159,11 +147,10 @@ t.test('backoffLimitPerIndex fails an index without failing the others', async (
   const status = await statusOf(cluster);
   t.match(findCondition(status.conditions, 'Failed'), { reason: 'FailedIndexes', message: 'Job has failed indexes' });
   t.equal(status.completedIndexes, '1');
-  await cluster.stop();
 });
 
 t.test('the pod failure policy ignores, or fails the job at once', async (t) => {
-  const cluster = await started(
+  await using cluster = await started(
     job({
       completions: 1,
       backoffLimit: 0,
@@ -185,16 +172,14 @@ t.test('the pod failure policy ignores, or fails the job at once', async (t) => 
     reason: 'PodFailurePolicy',
     message: `Container app for pod default/${pod?.metadata.name} failed with exit code 3 matching FailJob rule at index 1`,
   });
-  await cluster.stop();
 });
 
 t.test('suspending stops the pods without counting them, resuming starts anew', async (t) => {
-  const cluster = await started(job({ completions: 1, suspend: true }));
+  await using cluster = await started(job({ completions: 1, suspend: true }));
   t.equal((await cluster.all(pods)).length, 0);
   t.match(findCondition((await statusOf(cluster)).conditions, 'Suspended'), { status: 'True', reason: 'JobSuspended' });
   const set = async (suspend: boolean): Promise<void> => {
-    const current = await cluster.get(jobs, 'default/work');
-    await cluster.client.update(jobs, { ...current, spec: { ...current.spec, suspend } });
+    await cluster.edit(jobs, 'default/work', { suspend });
     await cluster.converge();
   };
   await set(false);
@@ -205,20 +190,18 @@ t.test('suspending stops the pods without counting them, resuming starts anew', 
   await set(false);
   await finish(cluster, (await running(cluster))[0]!, 0);
   t.ok(findCondition((await statusOf(cluster)).conditions, 'Complete'));
-  await cluster.stop();
 });
 
 t.test('a job that is deleted lets its pods go', async (t) => {
-  const cluster = await started(job({ completions: 2, parallelism: 2 }));
+  await using cluster = await started(job({ completions: 2, parallelism: 2 }));
   await cluster.runPods();
   await cluster.client.delete(jobs, { namespace: 'default', name: 'work' });
   await cluster.converge();
   t.ok((await cluster.all(pods)).every((pod) => (pod.metadata.finalizers ?? []).length === 0));
-  await cluster.stop();
 });
 
 t.test('counts each pod once however often the controller is restarted', async (t) => {
-  const cluster = await started(job({ completions: 12, parallelism: 4 }));
+  await using cluster = await started(job({ completions: 12, parallelism: 4 }));
   for (let round = 0; round < 60; round++) {
     const [pod] = await running(cluster);
     if (pod !== undefined) {
@@ -233,54 +216,46 @@ t.test('counts each pod once however often the controller is restarted', async (
   t.equal(status.succeeded, 12);
   t.ok(findCondition(status.conditions, 'Complete'));
   t.equal((await cluster.all(pods)).length, 12, 'no pod was started in vain');
-  await cluster.stop();
 });
 
 t.test('time spent suspended does not count towards the deadline', async (t) => {
-  const cluster = await started(job({ completions: 1, activeDeadlineSeconds: 30 }));
+  await using cluster = await started(job({ completions: 1, activeDeadlineSeconds: 30 }));
   for (const [suspend, seconds] of [
     [true, 60],
     [false, 20],
   ] as const) {
-    await cluster.client.patch(jobs, { namespace: 'default', name: 'work' }, { spec: { suspend } }, { type: 'merge' });
+    await cluster.patch(jobs, { namespace: 'default', name: 'work' }, { spec: { suspend } });
     await cluster.advance(seconds);
   }
   t.equal((await running(cluster)).length, 1);
   await cluster.advance(11);
   t.match(findCondition((await statusOf(cluster)).conditions, 'FailureTarget'), { reason: 'DeadlineExceeded' });
-  await cluster.stop();
 });
 
 t.test('a restart does not shorten the back-off', async (t) => {
-  const cluster = await started(job({ completions: 1 }));
+  await using cluster = await started(job({ completions: 1 }));
   await finish(cluster, (await running(cluster))[0]!, 1);
   await cluster.restart();
   await cluster.advance(9);
   t.equal((await running(cluster)).length, 0);
   await cluster.advance(2);
   t.equal((await running(cluster)).length, 1);
-  await cluster.stop();
 });
 
 t.test('a Job whose pods were refused for long starts within a minute of being admitted', async (t) => {
-  const cluster = await started(job({ completions: 2 }));
-  const admit = cluster.client.react(({ verb, resource }) => {
-    if (verb === 'create' && resource === 'pods') throw apiError('Forbidden', 'exceeded quota');
-  });
+  await using cluster = await started(job({ completions: 2 }));
+  const admit = cluster.refuse('create', 'pods', apiError('Forbidden', 'exceeded quota'));
   await finish(cluster, (await running(cluster))[0]!, 0);
   await cluster.advance(700);
   admit();
   await cluster.advance(60);
   t.equal((await running(cluster)).length, 1);
-  await cluster.stop();
 });
 
 t.test('a pod whose creation goes unanswered while the cache lags is not created again', async (t) => {
-  const cluster = new TestCluster({ controllers: ['job-controller'] });
+  await using cluster = new TestCluster({ controllers: ['job-controller'] });
   const { client } = cluster;
-  const catchUp = client.react(({ verb, resource }) => {
-    if (verb === 'watch' && resource === 'pods') throw apiError('TooManyRequests', 'try later');
-  });
+  const catchUp = cluster.refuse('watch', 'pods', apiError('TooManyRequests', 'try later'));
   const create = client.create.bind(client);
   client.create = async (resource, object) => {
     const created = await create(resource, object);
@@ -295,5 +270,4 @@ t.test('a pod whose creation goes unanswered while the cache lags is not created
   await cluster.advance(60);
   t.equal(client.actions.filter(({ verb, resource }) => verb === 'create' && resource === 'pods').length, 1);
   t.match(await statusOf(cluster), { active: 1 });
-  await cluster.stop();
 });

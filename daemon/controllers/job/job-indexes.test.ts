@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { JobBackoff } from './job-backoff.ts';
@@ -32,16 +33,10 @@ t.test('property: indexes survive being written and read', async (t) => {
 });
 
 t.test('an index that has succeeded is not failed by a second pod of it', async (t) => {
-  const podOf = (name: string, index: number, phase: string): Pod => ({
-    metadata: {
-      name,
-      uid: name,
-      finalizers: [trackingFinalizer],
-      annotations: { 'batch.kubernetes.io/job-completion-index': String(index) },
-    },
-    spec: { containers: [] },
-    status: { phase },
-  });
+  const podOf = (name: string, index: number, phase: string): Pod => {
+    const annotations = { 'batch.kubernetes.io/job-completion-index': String(index) };
+    return pod(name, {}, { uid: name, finalizers: [trackingFinalizer], annotations }, { phase });
+  };
   const job: Job = {
     metadata: { name: 'work' },
     spec: {
@@ -59,71 +54,28 @@ t.test('an index that has succeeded is not failed by a second pod of it', async 
 
 t.test('failures back off from the last success on, and no further than ten minutes', async (t) => {
   const now = new Date('2026-01-01T01:00:00Z');
-  const ended = (secondsAgo: number): Pod => ({
-    metadata: { name: `p${secondsAgo}` },
-    spec: { containers: [] },
-    status: {
-      containerStatuses: [
-        {
-          name: 'c',
-          image: '',
-          imageID: '',
-          ready: false,
-          restartCount: 0,
-          state: { terminated: { exitCode: 1, finishedAt: new Date(now.getTime() - secondsAgo * 1000).toISOString() } },
-        },
-      ],
-    },
-  });
+  const ended = (secondsAgo: number): Pod => {
+    const terminated = { exitCode: 1, finishedAt: new Date(now.getTime() - secondsAgo * 1000).toISOString() };
+    return pod(`p${secondsAgo}`, {}, {}, { containerStatuses: [{ name: 'c', state: { terminated } }] });
+  };
   t.equal(remainingBackoffMs([], [], now), 0);
   t.equal(remainingBackoffMs([ended(4)], [], now), 6_000);
   t.equal(remainingBackoffMs([ended(60), ended(50), ended(4)], [], now), 36_000);
   t.equal(remainingBackoffMs([ended(60), ended(50), ended(4)], [ended(30)], now), 6_000);
-  t.equal(
-    remainingBackoffMs(
-      Array.from({ length: 20 }, () => ended(0)),
-      [],
-      now,
-    ),
-    600_000,
-  );
+  t.equal(remainingBackoffMs(Array(20).fill(ended(0)), [], now), 600_000);
 });
 
 t.test('the first matching rule decides; conditions match as codes do', async (t) => {
-  const pod: Pod = {
-    metadata: { namespace: 'ns', name: 'p' },
-    spec: { containers: [] },
-    status: { phase: 'Failed', conditions: [{ type: 'DisruptionTarget', status: 'True' }] },
-  };
-  const onPodConditions = [{ type: 'DisruptionTarget', status: 'True' }];
-  t.match(
-    matchFailurePolicy(
-      {
-        rules: [
-          { action: 'Ignore', onPodConditions },
-          { action: 'FailJob', onPodConditions },
-        ],
-      },
-      pod,
-    ),
-    { action: 'Ignore', counts: false },
-  );
-  t.match(
-    matchFailurePolicy(
-      {
-        rules: [
-          { action: 'Whatever', onPodConditions },
-          { action: 'FailJob', onPodConditions },
-        ],
-      },
-      pod,
-    ),
-    {
-      action: 'FailJob',
-      message: 'Pod ns/p has condition DisruptionTarget matching FailJob rule at index 1',
-    },
-  );
-  t.match(matchFailurePolicy({ rules: [] }, pod), { action: undefined, counts: true });
+  const conditions = [{ type: 'DisruptionTarget', status: 'True' }];
+  const disrupted = pod('p', {}, { namespace: 'ns' }, { phase: 'Failed', conditions });
+  const matchOf = (...actions: string[]) =>
+    matchFailurePolicy({ rules: actions.map((action) => ({ action, onPodConditions: conditions })) }, disrupted);
+  t.match(matchOf('Ignore', 'FailJob'), { action: 'Ignore', counts: false });
+  t.match(matchOf('Whatever', 'FailJob'), {
+    action: 'FailJob',
+    message: 'Pod ns/p has condition DisruptionTarget matching FailJob rule at index 1',
+  });
+  t.match(matchOf(), { action: undefined, counts: true });
 });
 
 t.test('success policies by index and by count', async (t) => {

@@ -4,20 +4,20 @@ import { findCondition } from '../../apimachinery/conditions.ts';
 import { configmaps, namespaces, pods, secrets, serviceaccounts } from '../../apimachinery/types/resources.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
-const settings = { resources: () => [configmaps, pods, secrets, namespaces] };
-
-function terminating(cluster: TestCluster): void {
+/** A cluster whose namespace `doomed` is being deleted. */
+function terminating(served = [configmaps, pods, secrets, namespaces]): TestCluster {
+  const cluster = new TestCluster({ controllers: ['namespace-controller'], resources: () => served });
   cluster.client.seed(namespaces, {
     // The hold keeps the object in sight after the controller has let it go.
     metadata: { name: 'doomed', deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: ['test/hold'] },
     spec: { finalizers: ['kubernetes'] },
     status: { phase: 'Active' },
   });
+  return cluster;
 }
 
 t.test('empties the namespace and lets it go', async (t) => {
-  const cluster = new TestCluster({ controllers: ['namespace-controller'], ...settings });
-  terminating(cluster);
+  await using cluster = terminating();
   cluster.client.seed(
     configmaps,
     { metadata: { name: 'a', namespace: 'doomed' } },
@@ -36,12 +36,10 @@ t.test('empties the namespace and lets it go', async (t) => {
   });
   t.same(await cluster.names(configmaps), ['other/b']);
   t.same(await cluster.names(secrets), []);
-  await cluster.stop();
 });
 
 t.test('pods go first and everything waits for their grace period', async (t) => {
-  const cluster = new TestCluster({ controllers: ['namespace-controller'], ...settings });
-  terminating(cluster);
+  await using cluster = terminating();
   cluster.client.seed(configmaps, { metadata: { name: 'a', namespace: 'doomed' } });
   cluster.client.seed(pods, { metadata: { name: 'p', namespace: 'doomed' }, spec: { containers: [], nodeName: 'n' } });
   await cluster.start();
@@ -57,17 +55,12 @@ t.test('pods go first and everything waits for their grace period', async (t) =>
   await cluster.client.delete(pods, { namespace: 'doomed', name: 'p' }, { gracePeriodSeconds: 0 });
   await cluster.settle();
   t.same((await cluster.get(namespaces, 'doomed')).spec?.finalizers, [], 'and no longer than the last pod');
-  await cluster.stop();
 });
 
 t.test('says which finalizers and which failures hold the namespace', async (t) => {
-  const cluster = new TestCluster({ controllers: ['namespace-controller'], ...settings });
-  terminating(cluster);
+  await using cluster = terminating();
   cluster.client.seed(configmaps, { metadata: { name: 'a', namespace: 'doomed', finalizers: ['example.com/hold'] } });
-  const heal = cluster.client.react((action) => {
-    if (action.verb === 'deletecollection' && action.resource === 'secrets')
-      throw apiError('InternalError', 'disk full');
-  });
+  const heal = cluster.refuse('deletecollection', 'secrets', apiError('InternalError', 'disk full'));
   cluster.client.seed(secrets, { metadata: { name: 's', namespace: 'doomed' } });
   await cluster.start();
   await cluster.advance(2);
@@ -87,11 +80,10 @@ t.test('says which finalizers and which failures hold the namespace', async (t) 
   await cluster.client.update(configmaps, { ...held, metadata: { ...held.metadata, finalizers: [] } });
   await cluster.advance(20);
   t.same((await cluster.get(namespaces, 'doomed')).spec?.finalizers, []);
-  await cluster.stop();
 });
 
 t.test('every active namespace has its service account and the root CA, again if deleted', async (t) => {
-  const cluster = new TestCluster({
+  await using cluster = new TestCluster({
     controllers: ['serviceaccount-controller', 'root-ca-certificate-publisher-controller'],
     rootCa: 'PEM',
   });
@@ -107,12 +99,10 @@ t.test('every active namespace has its service account and the root CA, again if
   await cluster.client.update(configmaps, { ...map, data: { 'ca.crt': 'forged' } });
   await cluster.settle();
   t.same((await cluster.get(configmaps, 'default/kube-root-ca.crt')).data, { 'ca.crt': 'PEM' });
-  await cluster.stop();
 });
 
 t.test('a namespace that is created again during the deletion keeps its content', async (t) => {
-  const cluster = new TestCluster({ controllers: ['namespace-controller'], ...settings });
-  terminating(cluster);
+  await using cluster = terminating();
   const once = cluster.client.react(({ verb, resource }) => {
     if (verb !== 'list' || resource !== 'configmaps') return;
     once();
@@ -122,24 +112,21 @@ t.test('a namespace that is created again during the deletion keeps its content'
   await cluster.start();
   await cluster.advance(2);
   t.same(await cluster.names(secrets), ['doomed/s']);
-  await cluster.stop();
 });
 
 t.test("another cluster's root CA, restored just before ours is published, is replaced", async (t) => {
-  const cluster = new TestCluster({ controllers: ['root-ca-certificate-publisher-controller'] });
+  await using cluster = new TestCluster({ controllers: ['root-ca-certificate-publisher-controller'] });
   cluster.client.seed(namespaces, { metadata: { name: 'default' }, spec: {} });
   cluster.client.react(({ verb, body }) => {
     if (verb === 'create') cluster.client.seed(configmaps, { ...body, data: { 'ca.crt': 'other' } });
   });
   await cluster.start();
   t.same((await cluster.get(configmaps, 'default/kube-root-ca.crt')).data, { 'ca.crt': 'CA' });
-  await cluster.stop();
 });
 
 t.test('without deletecollection, objects go one by one, and a failure holds the namespace', async (t) => {
   const verbs = secrets.verbs.filter((verb) => verb !== 'deletecollection');
-  const cluster = new TestCluster({ controllers: ['namespace-controller'], resources: () => [{ ...secrets, verbs }] });
-  terminating(cluster);
+  await using cluster = terminating([{ ...secrets, verbs }]);
   for (const namespace of ['doomed', 'other']) cluster.client.seed(secrets, { metadata: { name: 's', namespace } });
   const heal = cluster.client.react(({ verb }) => {
     if (verb === 'delete') throw apiError('InternalError', 'disk full');
@@ -151,21 +138,16 @@ t.test('without deletecollection, objects go one by one, and a failure holds the
   await cluster.advance(20);
   t.same(await cluster.names(secrets), ['other/s']);
   t.same((await cluster.get(namespaces, 'doomed')).spec?.finalizers, []);
-  await cluster.stop();
 });
 
 t.test('pods that cannot be deleted keep all else in the namespace', async (t) => {
-  const cluster = new TestCluster({ controllers: ['namespace-controller'], ...settings });
-  terminating(cluster);
+  await using cluster = terminating();
   cluster.client.seed(pods, { metadata: { name: 'db', namespace: 'doomed' }, spec: { containers: [] } });
   cluster.client.seed(secrets, { metadata: { name: 's', namespace: 'doomed' } });
-  cluster.client.react(({ verb, resource }) => {
-    if (verb === 'deletecollection' && resource === 'pods') throw apiError('Forbidden', 'a webhook refuses');
-  });
+  cluster.refuse('deletecollection', 'pods', apiError('Forbidden', 'a webhook refuses'));
   await cluster.start();
   await cluster.advance(2);
   t.same(await cluster.names(secrets), ['doomed/s']);
   const { status } = await cluster.get(namespaces, 'doomed');
   t.match(findCondition(status?.conditions, 'NamespaceDeletionContentFailure'), { message: /a webhook refuses/ });
-  await cluster.stop();
 });

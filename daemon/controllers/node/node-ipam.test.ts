@@ -38,7 +38,7 @@ t.test('avoided networks are given out last, the widest first', async (t) => {
 });
 
 t.test("no node gets a range in a host's network", async (t) => {
-  const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/16' });
+  await using cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/16' });
   const node = cluster.seedNode('a');
   const annotations = { [hostNetworksAnnotation]: '10.244.0.0/24,10.244.2.0/23' };
   await cluster.client.update(nodes, { ...node, metadata: { ...node.metadata, annotations } });
@@ -47,7 +47,6 @@ t.test("no node gets a range in a host's network", async (t) => {
   await cluster.settle();
   t.equal((await cluster.get(nodes, 'a')).spec?.podCIDR, '10.244.1.0/24');
   t.equal((await cluster.get(nodes, 'b')).spec?.podCIDR, '10.244.4.0/24');
-  await cluster.stop();
 });
 
 t.test('property: no block is given out twice, and all are given out', async () => {
@@ -69,13 +68,13 @@ t.test('property: no block is given out twice, and all are given out', async () 
 });
 
 t.test('every node gets its own range, also after a restart', async (t) => {
-  const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/16,fd00::/48' });
-  cluster.seedNode('a');
-  const taken = cluster.seedNode('b');
-  await cluster.client.update(nodes, {
-    ...taken,
-    spec: { podCIDR: '10.244.0.0/24', podCIDRs: ['10.244.0.0/24', 'fd00::/64'] },
+  await using cluster = new TestCluster({
+    controllers: ['node-ipam-controller'],
+    clusterPodCidr: '10.244.0.0/16,fd00::/48',
   });
+  cluster.seedNode('a');
+  cluster.seedNode('b');
+  await cluster.edit(nodes, 'b', { podCIDR: '10.244.0.0/24', podCIDRs: ['10.244.0.0/24', 'fd00::/64'] });
   await cluster.start();
   t.match((await cluster.get(nodes, 'a')).spec, {
     podCIDR: '10.244.1.0/24',
@@ -85,19 +84,16 @@ t.test('every node gets its own range, also after a restart', async (t) => {
   cluster.seedNode('c');
   await cluster.settle();
   t.equal((await cluster.get(nodes, 'c')).spec?.podCIDR, '10.244.2.0/24');
-  await cluster.stop();
 });
 
 t.test('nodes get a range of a second IP family once the cluster has one', async (t) => {
-  const ranges = async (clusterPodCidr: string, before?: string[]) => {
-    const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr });
-    const node = cluster.seedNode('a');
-    if (before !== undefined)
-      await cluster.client.update(nodes, { ...node, spec: { podCIDR: before[0]!, podCIDRs: before } });
+  const ranges = async (clusterPodCidr: string, before: string[]) => {
+    await using cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr });
+    cluster.seedNode('a');
+    await cluster.edit(nodes, 'a', { podCIDR: before[0], podCIDRs: before });
     await cluster.start();
     const { podCIDR, podCIDRs } = (await cluster.get(nodes, 'a')).spec;
     t.equal(podCIDR, podCIDRs?.[0]);
-    await cluster.stop();
     return podCIDRs;
   };
   t.same(await ranges('10.244.0.0/16', ['10.244.7.0/24']), ['10.244.7.0/24']);
@@ -107,7 +103,7 @@ t.test('nodes get a range of a second IP family once the cluster has one', async
 });
 
 t.test('says so when the network is used up', async (t) => {
-  const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/24' });
+  await using cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/24' });
   cluster.seedNode('a');
   cluster.seedNode('b');
   await cluster.start();
@@ -115,11 +111,10 @@ t.test('says so when the network is used up', async (t) => {
   await cluster.client.delete(nodes, { name: 'a' });
   await cluster.advance(5);
   t.equal((await cluster.get(nodes, 'b')).spec?.podCIDR, '10.244.0.0/24');
-  await cluster.stop();
 });
 
 t.test("a host's network is free again once its node is gone", async (t) => {
-  const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/16' });
+  await using cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/16' });
   const node = cluster.seedNode('a');
   const annotations = { [hostNetworksAnnotation]: '10.244.1.0/24' };
   await cluster.client.update(nodes, { ...node, metadata: { ...node.metadata, annotations } });
@@ -128,5 +123,4 @@ t.test("a host's network is free again once its node is gone", async (t) => {
   cluster.seedNode('b');
   await cluster.settle();
   t.equal((await cluster.get(nodes, 'b')).spec?.podCIDR, '10.244.1.0/24');
-  await cluster.stop();
 });

@@ -25,22 +25,18 @@ const defaultTolerations: Toleration[] = ['not-ready', 'unreachable'].map((name)
   tolerationSeconds: 300,
 }));
 
-async function renew(cluster: TestCluster, ...names: string[]): Promise<void> {
+function renew(cluster: TestCluster, ...names: string[]): void {
   for (const name of names) {
     const renewTime = formatTime(new Date(cluster.clock.now()));
-    const lease = await cluster.get(leases, `kube-node-lease/${name}`).catch(() => undefined);
-    if (lease === undefined) {
-      cluster.client.seed(leases, { metadata: { name, namespace: 'kube-node-lease' }, spec: { renewTime } });
-    } else {
-      await cluster.client.update(leases, { ...lease, spec: { ...lease.spec, renewTime } });
-    }
+    const metadata = { name, namespace: 'kube-node-lease', uid: name };
+    cluster.client.seed(leases, { metadata, spec: { renewTime } });
   }
 }
 
 /** Lets time pass while the named nodes stay alive. */
 async function pass(cluster: TestCluster, seconds: number, ...alive: string[]): Promise<void> {
   for (let i = 0; i < seconds; i += 5) {
-    await renew(cluster, ...alive);
+    renew(cluster, ...alive);
     await cluster.advance(5);
   }
 }
@@ -50,7 +46,7 @@ async function taints(cluster: TestCluster, name: string): Promise<string[]> {
 }
 
 t.test('a silent node becomes Unknown, is tainted, its pods not ready and evicted in time', async (t) => {
-  const cluster = new TestCluster({ controllers });
+  await using cluster = new TestCluster({ controllers });
   cluster.seedNode('alive');
   cluster.seedNode('silent');
   cluster.client.seed(
@@ -83,11 +79,10 @@ t.test('a silent node becomes Unknown, is tainted, its pods not ready and evicte
   t.ok((await cluster.eventTexts()).includes('TaintManagerEviction Marking for deletion Pod default/intolerant'));
   await pass(cluster, 300, 'alive');
   t.same(await cluster.names(pods), ['default/elsewhere', 'default/stays']);
-  await cluster.stop();
 });
 
 t.test('a node that comes back loses its taints and keeps its pods', async (t) => {
-  const cluster = new TestCluster({ controllers });
+  await using cluster = new TestCluster({ controllers });
   cluster.seedNode('alive');
   const node = cluster.seedNode('back');
   cluster.client.seed(pods, readyPod('web', 'back', defaultTolerations));
@@ -97,27 +92,25 @@ t.test('a node that comes back loses its taints and keeps its pods', async (t) =
   const latest = await cluster.get(nodes, 'back');
   const heartbeat = formatTime(new Date(cluster.clock.now()));
   const conditions = [{ type: 'Ready', status: 'True', lastHeartbeatTime: heartbeat }];
-  await cluster.client.update(nodes, { ...latest, status: { ...node.status, conditions } }, { subresource: 'status' });
+  await cluster.setStatus(nodes, latest, { ...node.status, conditions });
   await pass(cluster, 400, 'alive', 'back');
   t.same(await taints(cluster, 'back'), []);
   t.same(await cluster.names(pods), ['default/web']);
   t.ok((await cluster.eventTexts()).includes('TaintManagerEviction Cancelling deletion of Pod default/web'));
-  await cluster.stop();
 });
 
 t.test('when every node is silent nobody is evicted', async (t) => {
-  const cluster = new TestCluster({ controllers });
+  await using cluster = new TestCluster({ controllers });
   cluster.seedNode('only');
   cluster.client.seed(pods, readyPod('web', 'only'));
   await cluster.start();
   await pass(cluster, 600);
   t.same(await taints(cluster, 'only'), ['node.kubernetes.io/unreachable:NoSchedule']);
   t.same(await cluster.names(pods), ['default/web']);
-  await cluster.stop();
 });
 
 t.test('nodes of a zone are tainted one per ten seconds', async (t) => {
-  const cluster = new TestCluster({ controllers });
+  await using cluster = new TestCluster({ controllers });
   const zone = { 'topology.kubernetes.io/zone': 'a' };
   for (const name of ['s1', 's2', 'a1', 'a2', 'a3']) cluster.seedNode(name, zone);
   await cluster.start();
@@ -129,27 +122,27 @@ t.test('nodes of a zone are tainted one per ten seconds', async (t) => {
   t.equal(await evicting(), 1);
   await pass(cluster, 10, 'a1', 'a2', 'a3');
   t.equal(await evicting(), 2);
-  await cluster.stop();
 });
 
 t.test('conditions and cordoning show as taints', async (t) => {
-  const cluster = new TestCluster({ controllers });
+  await using cluster = new TestCluster({ controllers });
   const node = cluster.seedNode('n');
   await cluster.start();
   const conditions = [...(node.status?.conditions ?? []), { type: 'DiskPressure', status: 'True' }];
-  await cluster.client.update(nodes, { ...node, status: { conditions } }, { subresource: 'status' });
-  const pressed = await cluster.get(nodes, 'n');
-  await cluster.client.update(nodes, { ...pressed, spec: { ...pressed.spec, unschedulable: true } });
+  await cluster.setStatus(nodes, node, { conditions });
+  await cluster.edit(nodes, 'n', { unschedulable: true });
   await cluster.advance(1);
   t.same(await taints(cluster, 'n'), [
     'node.kubernetes.io/disk-pressure:NoSchedule',
     'node.kubernetes.io/unschedulable:NoSchedule',
   ]);
-  await cluster.stop();
 });
 
 t.test('pods of a node that no longer exists are collected', async (t) => {
-  const cluster = new TestCluster({ controllers: ['pod-garbage-collector-controller'], terminatedPodThreshold: 1 });
+  await using cluster = new TestCluster({
+    controllers: ['pod-garbage-collector-controller'],
+    terminatedPodThreshold: 1,
+  });
   cluster.seedNode('n');
   const finished = (name: string): Pod => ({ ...readyPod(name, 'n'), status: { phase: 'Succeeded' } });
   cluster.client.seed(pods, readyPod('lost', 'gone'), readyPod('fine', 'n'), finished('old-1'), finished('old-2'));
@@ -158,5 +151,4 @@ t.test('pods of a node that no longer exists are collected', async (t) => {
   t.same(await cluster.names(pods), ['default/fine', 'default/lost', 'default/old-2']);
   await cluster.advance(40);
   t.same(await cluster.names(pods), ['default/fine', 'default/old-2']);
-  await cluster.stop();
 });

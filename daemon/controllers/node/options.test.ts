@@ -1,4 +1,5 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
@@ -32,14 +33,8 @@ t.test('a rate above one node in a monitor period is reached', async (t) => {
 t.test('finished pods are kept up to the threshold', async (t) => {
   const { terminatedPodGcThreshold } = configFromArguments(['--node-ip=127.0.0.1', '--terminated-pod-gc-threshold=2']);
   const controllers = ['pod-garbage-collector-controller'];
-  const cluster = new TestCluster({ controllers, terminatedPodThreshold: terminatedPodGcThreshold });
-  t.teardown(() => cluster.stop());
-  for (const name of 'abc')
-    cluster.client.seed(pods, {
-      metadata: { name, namespace: 'x' },
-      spec: { containers: [] },
-      status: { phase: 'Succeeded' },
-    });
+  await using cluster = new TestCluster({ controllers, terminatedPodThreshold: terminatedPodGcThreshold });
+  for (const name of 'abc') cluster.client.seed(pods, pod(name, {}, { namespace: 'x' }, { phase: 'Succeeded' }));
   await cluster.start();
   await cluster.advance(21);
   t.same(await cluster.names(pods), ['x/b', 'x/c']);
@@ -47,18 +42,13 @@ t.test('finished pods are kept up to the threshold', async (t) => {
 
 t.test('finished pods are kept within a quarter of the storage limit, unless a threshold is given', async (t) => {
   async function keptWith(...flags: string[]) {
-    const cluster = new TestCluster({
+    await using cluster = new TestCluster({
       controllers: ['pod-garbage-collector-controller'],
       terminatedPodThreshold: configFromArguments(['--node-ip=127.0.0.1', ...flags]).terminatedPodGcThreshold,
       maxStoredBytes: 1_000_000,
     });
-    t.teardown(() => cluster.stop());
     const seed = (namespace: string, name: string, phase: string, bytes: number) =>
-      cluster.client.seed(pods, {
-        metadata: { name, namespace, annotations: { a: 'x'.repeat(bytes) } },
-        spec: { containers: [] },
-        status: { phase },
-      });
+      cluster.client.seed(pods, pod(name, {}, { namespace, annotations: { a: 'x'.repeat(bytes) } }, { phase }));
     seed('quiet', 'a', 'Failed', 10);
     seed('x', 'a', 'Running', 100_000);
     for (const name of 'bcde') seed('x', name, 'Succeeded', 100_000);

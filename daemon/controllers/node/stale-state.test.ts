@@ -9,8 +9,7 @@ const lifecycle = 'node-lifecycle-controller';
 const eviction = 'taint-eviction-controller';
 const podGc = 'pod-garbage-collector-controller';
 const noExecute = (name: string) => ({ key: `node.kubernetes.io/${name}`, effect: 'NoExecute' });
-const setTaints = (cluster, name: string, taints: object[]) =>
-  cluster.client.patch(nodes, { name }, { spec: { taints } }, { type: 'merge' });
+const setTaints = (cluster, name: string, taints: object[]) => cluster.patch(nodes, { name }, { spec: { taints } });
 
 /** The pod `app` tolerates for a minute that its node `down` is not ready. */
 function setUp(t, ...controllers: string[]): TestCluster {
@@ -117,8 +116,7 @@ t.test('a node that cannot be written keeps no other tainted', async (t) => {
 });
 
 t.test('a range whose write got no answer goes to no other node', async (t) => {
-  const cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/24' });
-  t.teardown(() => cluster.stop());
+  await using cluster = new TestCluster({ controllers: ['node-ipam-controller'], clusterPodCidr: '10.244.0.0/24' });
   for (const name of 'ab') cluster.seedNode(name);
   freezeCache(cluster, nodes);
   const patch = cluster.client.patch.bind(cluster.client);

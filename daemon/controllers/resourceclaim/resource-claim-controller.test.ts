@@ -16,7 +16,7 @@ async function start(t) {
   await cluster.start();
   t.teardown(() => cluster.stop());
   const patchStatus = async (resource, name, status) => {
-    await cluster.client.patch(resource, { namespace, name }, { status }, { type: 'merge', subresource: 'status' });
+    await cluster.patchStatus(resource, { namespace, name }, status);
     await cluster.settle();
   };
   return { cluster, client: cluster.client, patchStatus };
@@ -55,10 +55,7 @@ t.test('a template gives a pod one claim, which goes when the pod has finished',
   const { status } = await cluster.get(pods, `x/${name}`);
   t.same(status.resourceClaimStatuses, [{ name: 'gpu', resourceClaimName: claims[0].metadata.name }]);
 
-  await client.update(resourceclaims, {
-    ...claims[0],
-    metadata: { ...claims[0].metadata, finalizers: [claimFinalizer] },
-  });
+  await cluster.patch(resourceclaims, claims[0].metadata, { metadata: { finalizers: [claimFinalizer] } });
   await patchStatus(resourceclaims, claims[0].metadata.name, { allocation, reservedFor: [consumerOf({ metadata })] });
   t.ok((await cluster.all(resourceclaims))[0].status.allocation);
   await patchStatus(pods, name, { phase: 'Succeeded' });

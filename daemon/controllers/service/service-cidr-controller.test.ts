@@ -12,7 +12,7 @@ const address = (name: string): IPAddress => ({
 const finalizer = 'networking.k8s.io/service-cidr-finalizer';
 
 t.test('a range becomes ready, and stays until its last address is free', async (t) => {
-  const cluster = new TestCluster({ controllers: ['service-cidr-controller'] });
+  await using cluster = new TestCluster({ controllers: ['service-cidr-controller'] });
   const { client } = cluster;
   client.seed(servicecidrs, cidr('more', '192.0.2.0/24'));
   client.seed(ipaddresses, address('192.0.2.7'));
@@ -28,7 +28,6 @@ t.test('a range becomes ready, and stays until its last address is free', async 
   await client.delete(ipaddresses, { name: '192.0.2.7' });
   await cluster.advance(2);
   t.same(await cluster.all(servicecidrs), []);
-  await cluster.stop();
 });
 
 t.test('a range may go when others have its addresses', (t) => {

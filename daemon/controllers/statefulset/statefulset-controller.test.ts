@@ -24,17 +24,13 @@ async function started(replicas: number, spec: Partial<StatefulSetSpec> = {}): P
   return cluster;
 }
 
-async function change(cluster: TestCluster, spec: Partial<StatefulSetSpec>): Promise<void> {
-  const set = await cluster.get(statefulsets, 'default/db');
-  await cluster.client.update(statefulsets, { ...set, spec: { ...set.spec, ...spec } });
-  await cluster.settle();
-}
+const change = (cluster: TestCluster, spec: object) => cluster.edit(statefulsets, 'default/db', spec);
 
 const images = async (cluster: TestCluster): Promise<Record<string, string | undefined>> =>
   Object.fromEntries((await cluster.all(pods)).map((pod) => [pod.metadata.name, pod.spec.containers[0]?.image]));
 
 t.test('starts pods one after the other, each with its name and host name', async (t) => {
-  const cluster = await started(3);
+  await using cluster = await started(3);
   t.same(await cluster.names(pods), ['default/db-0']);
   await cluster.runPods();
   t.same(await cluster.names(pods), ['default/db-0', 'default/db-1']);
@@ -51,19 +47,17 @@ t.test('starts pods one after the other, each with its name and host name', asyn
   t.match(status, { replicas: 3, readyReplicas: 3, availableReplicas: 3, currentReplicas: 3, updatedReplicas: 3 });
   t.equal(status?.currentRevision, status?.updateRevision);
   t.ok((await cluster.eventTexts()).includes('SuccessfulCreate create Pod db-0 in StatefulSet db successful'));
-  await cluster.stop();
 });
 
 t.test('scales down from the last; Parallel starts all at once', async (t) => {
-  const cluster = await started(3, { podManagementPolicy: 'Parallel' });
+  await using cluster = await started(3, { podManagementPolicy: 'Parallel' });
   t.equal((await cluster.all(pods)).length, 3);
   await cluster.converge();
   await change(cluster, { replicas: 1 });
   await cluster.converge();
   t.same(await cluster.names(pods), ['default/db-0']);
-  await cluster.stop();
 
-  const ordered = await started(2);
+  await using ordered = await started(2);
   await ordered.converge();
   await change(ordered, { replicas: 0 });
   const going = (await ordered.all(pods)).filter((pod) => pod.metadata.deletionTimestamp !== undefined);
@@ -73,11 +67,12 @@ t.test('scales down from the last; Parallel starts all at once', async (t) => {
   );
   await ordered.converge();
   t.same(await ordered.names(pods), []);
-  await ordered.stop();
 });
 
 t.test('a rolling update goes from the last to the partition', async (t) => {
-  const cluster = await started(3, { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 2 } } });
+  await using cluster = await started(3, {
+    updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 2 } },
+  });
   await cluster.converge();
   await change(cluster, { template: podTemplate(labels, 'db:2') });
   await cluster.converge();
@@ -94,11 +89,10 @@ t.test('a rolling update goes from the last to the partition', async (t) => {
   const done = (await cluster.get(statefulsets, 'default/db')).status;
   t.equal(done?.currentRevision, done?.updateRevision);
   t.equal((await cluster.all(controllerrevisions)).length, 2);
-  await cluster.stop();
 });
 
 t.test('rolling back numbers the old revision anew; OnDelete waits for the user', async (t) => {
-  const cluster = await started(1, { updateStrategy: { type: 'OnDelete' } });
+  await using cluster = await started(1, { updateStrategy: { type: 'OnDelete' } });
   await cluster.converge();
   await change(cluster, { template: podTemplate(labels, 'db:2') });
   await cluster.converge();
@@ -109,11 +103,10 @@ t.test('rolling back numbers the old revision anew; OnDelete waits for the user'
   await change(cluster, { template: podTemplate(labels, 'db:1') });
   await cluster.converge();
   t.same((await cluster.all(controllerrevisions)).map((revision) => revision.revision).sort(), [2, 3]);
-  await cluster.stop();
 });
 
 t.test('a forged revision makes no pod in another namespace', async (t) => {
-  const cluster = await started(1);
+  await using cluster = await started(1);
   await cluster.converge();
   await change(cluster, {
     template: podTemplate(labels, 'db:2'),
@@ -128,7 +121,6 @@ t.test('a forged revision makes no pod in another namespace', async (t) => {
   await cluster.converge();
   t.same(await images(cluster), { 'db-0': 'forged' });
   t.same(await cluster.names(pods), ['default/db-0']);
-  await cluster.stop();
 });
 
 t.test('claims are made before the pod and stay after it, unless they are to go', async (t) => {
@@ -138,7 +130,7 @@ t.test('claims are made before the pod and stay after it, unless they are to go'
       spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
     },
   ];
-  const cluster = await started(2, {
+  await using cluster = await started(2, {
     volumeClaimTemplates,
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Retain' },
   });
@@ -153,14 +145,13 @@ t.test('claims are made before the pod and stay after it, unless they are to go'
   await change(cluster, { replicas: 1 });
   await cluster.converge();
   t.same(await cluster.names(persistentvolumeclaims), ['default/data-db-0', 'default/data-db-1']);
-  await cluster.stop();
 });
 
 t.test('a failed pod is replaced; restarts change nothing', async (t) => {
-  const cluster = await started(2);
+  await using cluster = await started(2);
   await cluster.converge();
   const pod = await cluster.get(pods, 'default/db-0');
-  await cluster.client.update(pods, { ...pod, status: { phase: 'Failed' } }, { subresource: 'status' });
+  await cluster.setStatus(pods, pod, { phase: 'Failed' });
   await cluster.restart();
   await cluster.converge();
   const fresh = await cluster.get(pods, 'default/db-0');
@@ -169,5 +160,4 @@ t.test('a failed pod is replaced; restarts change nothing', async (t) => {
   t.ok(
     (await cluster.eventTexts()).includes('RecreatingFailedPod StatefulSet default/db is recreating failed Pod db-0'),
   );
-  await cluster.stop();
 });

@@ -1,11 +1,12 @@
 import { pino } from 'pino';
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { apiError, isApiError } from '../../apimachinery/api-error.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Event, Node, Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import { events, nodes, pods } from '../../apimachinery/types/resources.ts';
+import type { ObjectKey } from '../../client/api-client.ts';
 import type { SharedInformers } from '../../client/informer.ts';
 import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
@@ -72,6 +73,10 @@ export class TestCluster {
     this.#informers = undefined;
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
   /** Another process takes over: nothing is left of what the controllers remembered. */
   async restart(): Promise<void> {
     await this.stop();
@@ -103,7 +108,7 @@ export class TestCluster {
         } else {
           const bound = { ...pod, spec: { ...pod.spec, nodeName: pod.spec.nodeName ?? 'node-1' } };
           const stored = await this.client.update(pods, bound);
-          await this.client.update(pods, { ...stored, status: next }, { subresource: 'status' });
+          await this.setStatus(pods, stored, next);
         }
       } catch (error) {
         // A controller was faster: the next round sees what it did.
@@ -166,21 +171,40 @@ export class TestCluster {
     return (await this.all(resource)).map(keyOf).sort();
   }
 
+  /** Replaces the given fields of the object's spec, and lets the controllers react. */
+  async edit(resource: Resource, key: string, spec: object): Promise<void> {
+    const old: KubernetesObject & { spec?: object } = await this.get(resource, key);
+    await this.client.update(resource, { ...old, spec: { ...old.spec, ...spec } } as KubernetesObject);
+    await this.settle();
+  }
+
+  async patch(resource: Resource, key: ObjectKey, patch: object): Promise<void> {
+    await this.client.patch(resource, key, patch, { type: 'merge' });
+  }
+
+  async patchStatus(resource: Resource, key: ObjectKey, status: object): Promise<void> {
+    await this.client.patch(resource, key, { status }, { type: 'merge', subresource: 'status' });
+  }
+
+  async setStatus(resource: Resource, object: KubernetesObject, status: object): Promise<void> {
+    await this.client.update(resource, { ...object, status } as KubernetesObject, { subresource: 'status' });
+  }
+
+  /** Fails such requests, until the returned function is called. */
+  refuse(verb: string, resource: string, error: Error = apiError('Forbidden', 'refused')): () => void {
+    return this.client.react((action) => {
+      if (action.verb === verb && action.resource === resource) throw error;
+    });
+  }
+
   /** `reason message`, in the order of their writing. */
   async eventTexts(): Promise<string[]> {
     return (await this.all<Event>(events)).map((event) => `${event.reason} ${event.message}`);
   }
 
   seedNode(name: string, labels: Record<string, string> = {}): Node {
-    const [node] = this.client.seed(nodes, {
-      metadata: { name, labels },
-      spec: {},
-      status: {
-        conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: formatTime(new Date(this.clock.now())) }],
-      },
-    });
-    if (node === undefined) throw new Error('nothing was seeded');
-    return node;
+    const conditions = [{ type: 'Ready', status: 'True', lastHeartbeatTime: formatTime(new Date(this.clock.now())) }];
+    return this.client.seed(nodes, { metadata: { name, labels }, spec: {}, status: { conditions } })[0]!;
   }
 }
 

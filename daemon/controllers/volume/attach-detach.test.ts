@@ -51,17 +51,13 @@ async function started(accessMode = 'ReadWriteOnce', attachRequired = true): Pro
 async function attacher(cluster: TestCluster): Promise<void> {
   for (const attachment of await cluster.all(volumeattachments)) {
     if (attachment.status?.attached !== true)
-      await cluster.client.update(
-        volumeattachments,
-        { ...attachment, status: { attached: true } },
-        { subresource: 'status' },
-      );
+      await cluster.setStatus(volumeattachments, attachment, { attached: true });
   }
   await cluster.advance(1);
 }
 
 async function nodeStatus(cluster: TestCluster, name: string, status: object): Promise<void> {
-  await cluster.client.patch(nodes, { name }, { status }, { type: 'merge', subresource: 'status' });
+  await cluster.patchStatus(nodes, { name }, status);
   await cluster.advance(1);
 }
 
@@ -69,7 +65,7 @@ const attachedTo = async (cluster: TestCluster, node: string): Promise<string[]>
   ((await cluster.get(nodes, node)).status?.volumesAttached ?? []).map(({ name }) => name);
 
 t.test('attaches what a pod needs, and detaches it once the node has let it go', async (t) => {
-  const cluster = await started();
+  await using cluster = await started();
   await cluster.client.create(pods, podWithVolume('a', 'n1'));
   await cluster.advance(1);
   t.match(await cluster.all(volumeattachments), [
@@ -90,20 +86,18 @@ t.test('attaches what a pod needs, and detaches it once the node has let it go',
   await nodeStatus(cluster, 'n1', { volumesInUse: null });
   t.same(await cluster.names(volumeattachments), []);
   t.same(await attachedTo(cluster, 'n1'), []);
-  await cluster.stop();
 });
 
 t.test('a driver without attachment is left alone', async (t) => {
-  const cluster = await started('ReadWriteOnce', false);
+  await using cluster = await started('ReadWriteOnce', false);
   await cluster.client.create(pods, podWithVolume('a', 'n1'));
   await cluster.advance(5);
   t.same(await cluster.names(volumeattachments), []);
-  await cluster.stop();
 });
 
 t.test('a volume for one node goes to the next when the first has died', async (t) => {
   for (const how of ['time', 'taint'] as const) {
-    const cluster = await started();
+    await using cluster = await started();
     await cluster.client.create(pods, podWithVolume('a', 'n1'));
     await cluster.advance(1);
     await attacher(cluster);
@@ -123,50 +117,41 @@ t.test('a volume for one node goes to the next when the first has died', async (
     if (how === 'time') await cluster.advance(60);
     else {
       const taints = [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }];
-      await cluster.client.patch(nodes, { name: 'n1' }, { spec: { taints } }, { type: 'merge' });
+      await cluster.patch(nodes, { name: 'n1' }, { spec: { taints } });
       await cluster.advance(1);
     }
     t.same(await cluster.names(volumeattachments), [attachmentOn('n2')], `given up by ${how}`);
     await attacher(cluster);
     t.same(await attachedTo(cluster, 'n2'), [unique]);
-    await cluster.stop();
   }
 });
 
 t.test('a volume for many nodes is on all of them at once', async (t) => {
-  const cluster = await started('ReadWriteMany');
+  await using cluster = await started('ReadWriteMany');
   await cluster.client.create(pods, podWithVolume('a', 'n1'));
   await cluster.client.create(pods, podWithVolume('b', 'n2'));
   await cluster.advance(1);
   t.same(await cluster.names(volumeattachments), [attachmentOn('n1'), attachmentOn('n2')].sort());
-  await cluster.stop();
 });
 
 t.test('says why a driver could not attach, and does not repeat it', async (t) => {
-  const cluster = await started();
+  await using cluster = await started();
   await cluster.client.create(pods, podWithVolume('a', 'n1'));
   await cluster.advance(1);
   const [attachment] = await cluster.all(volumeattachments);
   const attachError = { message: 'rpc error: code = Internal desc = no such disk', time: '2026-01-01T00:00:00Z' };
-  if (attachment !== undefined)
-    await cluster.client.update(
-      volumeattachments,
-      { ...attachment, status: { attached: false, attachError } },
-      { subresource: 'status' },
-    );
+  await cluster.setStatus(volumeattachments, attachment, { attached: false, attachError });
   await cluster.advance(60);
   t.same(await cluster.eventTexts(), [
     'FailedAttachVolume AttachVolume.Attach failed for volume "pv-1" : rpc error: code = Internal desc = no such disk',
   ]);
-  await cluster.stop();
 });
 
 t.test('of nodes that want a volume in the same moment, one gets it', async (t) => {
-  const cluster = await started();
+  await using cluster = await started();
   await cluster.stop();
   cluster.client.seed(pods, podWithVolume('a', 'n1'), podWithVolume('b', 'n2'));
   await cluster.start();
   await cluster.advance(1);
   t.equal((await cluster.names(volumeattachments)).length, 1);
-  await cluster.stop();
 });

@@ -1,4 +1,6 @@
 import t from 'tap';
+import { pod } from '../../apimachinery/testing/objects.ts';
+import { claimVolumes, ephemeralVolume } from '../../apimachinery/testing/storage-objects.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import {
   nodes,
@@ -36,6 +38,8 @@ const controllers = [
   'ephemeral-volume-controller',
 ];
 
+const data = { namespace: 'default', name: 'data' };
+
 const volume = (name: string, storage: string, spec: Partial<PersistentVolume['spec']> = {}): PersistentVolume => ({
   metadata: { name },
   spec: { capacity: { storage }, accessModes: ['ReadWriteOnce'], hostPath: { path: '/x' }, ...spec },
@@ -49,6 +53,12 @@ const claim = (
   spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } }, storageClassName: '', ...spec },
 });
 
+/** A claim of the class `local`, whose pod has the node n. */
+const placed = (name: string, spec: object = {}, namespace = 'default'): PersistentVolumeClaim => ({
+  metadata: { name: name.toLowerCase(), namespace, annotations: { [selectedNode]: 'n' } },
+  spec: claim(name, '1Gi', { storageClassName: 'local', ...spec }).spec,
+});
+
 async function started(seed: (cluster: TestCluster) => void): Promise<TestCluster> {
   const cluster = new TestCluster({ controllers });
   seed(cluster);
@@ -58,7 +68,7 @@ async function started(seed: (cluster: TestCluster) => void): Promise<TestCluste
 }
 
 t.test('binds the smallest volume that fits, in both directions', async (t) => {
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(persistentvolumes, volume('small', '1Gi'), volume('large', '9Gi'), volume('fits', '5Gi'));
     client.seed(persistentvolumeclaims, claim('data', '2Gi'));
   });
@@ -75,14 +85,13 @@ t.test('binds the smallest volume that fits, in both directions', async (t) => {
     status: { phase: 'Bound' },
   });
   t.equal((await cluster.get(persistentvolumes, 'small')).status?.phase, 'Available');
-  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.client.delete(persistentvolumeclaims, data);
   await cluster.advance(3);
   t.equal((await cluster.get(persistentvolumes, 'fits')).status?.phase, 'Released');
-  await cluster.stop();
 });
 
 t.test('a reserved volume goes to nobody else; a claim without a match waits and says why', async (t) => {
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(persistentvolumes, volume('kept', '5Gi', { claimRef: { namespace: 'default', name: 'chosen' } }));
     client.seed(persistentvolumeclaims, claim('other', '1Gi'), claim('chosen', '1Gi'));
   });
@@ -96,11 +105,10 @@ t.test('a reserved volume goes to nobody else; a claim without a match waits and
   cluster.client.seed(persistentvolumes, volume('late', '1Gi'));
   await cluster.advance(3);
   t.equal((await cluster.get(persistentvolumeclaims, 'default/other')).spec.volumeName, 'late');
-  await cluster.stop();
 });
 
 t.test('local-path waits for the node, makes the volume, and takes it back', async (t) => {
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(storageclasses, {
       metadata: { name: 'local-path' },
       provisioner: 'balsa.io/local-path',
@@ -111,11 +119,7 @@ t.test('local-path waits for the node, makes the volume, and takes it back', asy
   });
   t.equal((await cluster.get(persistentvolumeclaims, 'default/data')).status?.phase, 'Pending');
   t.same(await cluster.eventTexts(), ['WaitForFirstConsumer waiting for first consumer to be created before binding']);
-  const waiting = await cluster.get(persistentvolumeclaims, 'default/data');
-  await cluster.client.update(persistentvolumeclaims, {
-    ...waiting,
-    metadata: { ...waiting.metadata, annotations: { [selectedNode]: 'node-1' } },
-  });
+  await cluster.patch(persistentvolumeclaims, data, { metadata: { annotations: { [selectedNode]: 'node-1' } } });
   await cluster.advance(3);
   const bound = await cluster.get(persistentvolumeclaims, 'default/data');
   const name = `pvc-${bound.metadata.uid}`;
@@ -125,14 +129,13 @@ t.test('local-path waits for the node, makes the volume, and takes it back', asy
     hostPath: { path: new RegExp(`${name}_default_data$`), type: 'DirectoryOrCreate' },
     nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [{ values: ['node-1'] }] }] } },
   });
-  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.client.delete(persistentvolumeclaims, data);
   await cluster.advance(3);
   t.ok(hasDeleteRequest(await cluster.get(persistentvolumes, name)), 'the node is ordered to remove the directory');
   const status = { reason: directoryRemoved };
-  await cluster.client.patch(persistentvolumes, { name }, { status }, { type: 'merge', subresource: 'status' });
+  await cluster.patchStatus(persistentvolumes, { name }, status);
   await cluster.advance(3);
   t.same(await cluster.names(persistentvolumes), []);
-  await cluster.stop();
 });
 
 /** A Bound volume as the first release made it: without the finalizer. */
@@ -148,13 +151,12 @@ async function withOldVolume(): Promise<TestCluster> {
     });
   });
 }
-const deleteClaim = ({ client }: TestCluster) =>
-  client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+const deleteClaim = ({ client }: TestCluster) => client.delete(persistentvolumeclaims, data);
 
 t.test(
   'a local-path volume that is deleted before its claim waits for its node, until it is set to Retain',
   async (t) => {
-    const cluster = await withOldVolume();
+    await using cluster = await withOldVolume();
     const { metadata } = await cluster.get(persistentvolumes, 'pvc-1');
     t.ok(metadata.finalizers?.includes(localPathFinalizer));
     await cluster.client.delete(persistentvolumes, { name: 'pvc-1' });
@@ -164,16 +166,15 @@ t.test(
     t.equal(await told(), 'pvc-1');
     t.ok(hasDeleteRequest(await cluster.get(persistentvolumes, 'pvc-1')));
     const spec = { persistentVolumeReclaimPolicy: 'Retain' };
-    await cluster.client.patch(persistentvolumes, { name: 'pvc-1' }, { spec }, { type: 'merge' });
+    await cluster.patch(persistentvolumes, { name: 'pvc-1' }, { spec });
     await cluster.advance(3);
     t.same(await cluster.names(persistentvolumes), []);
     t.equal(await told(), undefined);
-    await cluster.stop();
   },
 );
 
 t.test('an order outlasts a Node that is briefly absent, but not one that is gone', async (t) => {
-  const cluster = await withOldVolume();
+  await using cluster = await withOldVolume();
   await cluster.client.delete(nodes, { name: 'n' });
   await deleteClaim(cluster);
   await cluster.advance(60);
@@ -181,11 +182,10 @@ t.test('an order outlasts a Node that is briefly absent, but not one that is gon
   await cluster.advance(120);
   t.same(await cluster.names(persistentvolumes), []);
   t.match((await cluster.eventTexts()).join(), 'node n is gone: the directory /v/pvc-1_default_data stays');
-  await cluster.stop();
 });
 
 t.test('no order is given for a directory that another volume uses', async (t) => {
-  const cluster = await withOldVolume();
+  await using cluster = await withOldVolume();
   await cluster.client.create(
     persistentvolumes,
     volume('rescue', '1Gi', { hostPath: { path: '/v/pvc-1_default_data' } }),
@@ -193,19 +193,15 @@ t.test('no order is given for a directory that another volume uses', async (t) =
   await deleteClaim(cluster);
   await cluster.advance(60);
   t.notOk(hasDeleteRequest(await cluster.get(persistentvolumes, 'pvc-1')));
-  await cluster.stop();
 });
 
 t.test('a claim in use outlives its deletion; a bound volume too; a lost volume shows', async (t) => {
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(persistentvolumes, volume('v', '1Gi'));
     client.seed(persistentvolumeclaims, claim('data', '1Gi'));
-    client.seed(pods, {
-      metadata: { name: 'user', namespace: 'default' },
-      spec: { nodeName: 'n', containers: [], volumes: [{ name: 'd', persistentVolumeClaim: { claimName: 'data' } }] },
-    });
+    client.seed(pods, pod('user', { nodeName: 'n', volumes: claimVolumes('data') }));
   });
-  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.client.delete(persistentvolumeclaims, data);
   await cluster.client.delete(persistentvolumes, { name: 'v' });
   await cluster.advance(3);
   t.same(
@@ -215,9 +211,8 @@ t.test('a claim in use outlives its deletion; a bound volume too; a lost volume 
   await cluster.client.delete(pods, { namespace: 'default', name: 'user' }, { gracePeriodSeconds: 0 });
   await cluster.advance(5);
   t.same([...(await cluster.names(persistentvolumeclaims)), ...(await cluster.names(persistentvolumes))], []);
-  await cluster.stop();
 
-  const lost = await started(({ client }) => {
+  await using lost = await started(({ client }) => {
     const bound = claim('data', '1Gi', { volumeName: 'gone' });
     client.seed(persistentvolumeclaims, {
       ...bound,
@@ -226,58 +221,47 @@ t.test('a claim in use outlives its deletion; a bound volume too; a lost volume 
   });
   t.equal((await lost.get(persistentvolumeclaims, 'default/data')).status?.phase, 'Lost');
   t.same(await lost.eventTexts(), ['ClaimLost Bound claim has lost its PersistentVolume. Data on the volume is lost!']);
-  await lost.stop();
 });
 
 t.test('an ephemeral volume gets a claim that the pod owns', async (t) => {
-  const cluster = await started(({ client }) => {
-    const volumeClaimTemplate = {
-      metadata: { labels: { a: 'b' } },
-      spec: { accessModes: ['ReadWriteOnce'], storageClassName: '' },
-    };
-    client.seed(pods, {
-      metadata: { name: 'p', namespace: 'default' },
-      spec: { containers: [], volumes: [{ name: 'scratch', ephemeral: { volumeClaimTemplate } }] },
-    });
+  await using cluster = await started(({ client }) => {
+    client.seed(pods, pod('p', { volumes: [ephemeralVolume('scratch', { labels: { a: 'b' } })] }));
   });
   t.match((await cluster.get(persistentvolumeclaims, 'default/p-scratch')).metadata, {
     labels: { a: 'b' },
     ownerReferences: [{ kind: 'Pod', name: 'p', controller: true }],
   });
-  await cluster.stop();
 });
 
 t.test('a claim that asks for more is told who sees to it', async (t) => {
-  const cluster = new TestCluster({ controllers: ['persistentvolume-expander-controller'] });
+  await using cluster = new TestCluster({ controllers: ['persistentvolume-expander-controller'] });
   const bound = { phase: 'Bound', capacity: { storage: '1Gi' } };
   cluster.client.seed(persistentvolumeclaims, { ...claim('data', '1Gi'), status: bound });
   await cluster.start();
   const larger = { spec: { resources: { requests: { storage: '2Gi' } } } };
-  await cluster.client.patch(persistentvolumeclaims, { namespace: 'default', name: 'data' }, larger, { type: 'merge' });
+  await cluster.patch(persistentvolumeclaims, data, larger);
   await cluster.advance(1);
   t.same(await cluster.eventTexts(), ['ExternalExpanding waiting for an external controller to expand this PVC']);
-  await cluster.stop();
 });
 
 t.test('a deleted class of attributes stays until its last claim and volume are gone', async (t) => {
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(volumeattributesclasses, { metadata: { name: 'fast' }, driverName: 'disk', parameters: { iops: '9' } });
     client.seed(persistentvolumes, volume('small', '1Gi', { volumeAttributesClassName: 'fast' }));
     client.seed(persistentvolumeclaims, claim('data', '2Gi', { volumeAttributesClassName: 'fast' }));
   });
   await cluster.client.delete(volumeattributesclasses, { name: 'fast' });
-  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.client.delete(persistentvolumeclaims, data);
   await cluster.advance(3);
   t.same((await cluster.get(volumeattributesclasses, 'fast')).metadata.finalizers, ['kubernetes.io/vac-protection']);
   await cluster.client.delete(persistentvolumes, { name: 'small' });
   await cluster.advance(3);
   await t.rejects(cluster.get(volumeattributesclasses, 'fast'), /not found/);
-  await cluster.stop();
 });
 
 t.test('a claim gets only a volume with its mode, labels and attributes class, even one that it names', async (t) => {
   const gold = { volumeAttributesClassName: 'gold' };
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(
       persistentvolumes,
       volume('plain', '1Gi'),
@@ -305,7 +289,6 @@ t.test('a claim gets only a volume with its mode, labels and attributes class, e
     'VolumeMismatch Cannot bind to requested volume "plain": incompatible accessMode',
     'VolumeMismatch Cannot bind to requested volume "plain": requested PV is too small',
   ]);
-  await cluster.stop();
 });
 
 t.test('local-path gives no empty directory to a claim that asks for something else', async (t) => {
@@ -317,11 +300,7 @@ t.test('local-path gives no empty directory to a claim that asks for something e
     volumeAttributesClassName: 'gold',
     volumeMode: 'Block',
   };
-  const placed = (name: string, spec: object) => ({
-    spec: claim(name, '1Gi', { storageClassName: 'local', ...spec }).spec,
-    metadata: { name: name.toLowerCase(), namespace: 'default', annotations: { [selectedNode]: 'n' } },
-  });
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(storageclasses, {
       metadata: { name: 'local' },
       provisioner: 'balsa.io/local-path',
@@ -349,17 +328,11 @@ t.test('local-path gives no empty directory to a claim that asks for something e
     mountOptions: ['noexec'],
   });
   t.same(others, []);
-  await cluster.stop();
 });
 
 t.test("a clone waits for its original, and never gets another namespace's volume", async (t) => {
-  const spec = (name: string, more: object) => claim(name, '1Gi', { storageClassName: 'local', ...more }).spec;
-  const placed = (name: string, more: object = {}, namespace = 'default') => ({
-    spec: spec(name, more),
-    metadata: { name, namespace, annotations: { [selectedNode]: 'n' } },
-  });
   const cloneOf = (name: string) => ({ dataSource: { kind: 'PersistentVolumeClaim', name } });
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(storageclasses, { metadata: { name: 'local' }, provisioner: 'balsa.io/local-path' });
     client.seed(persistentvolumeclaims, placed('copy', cloneOf('original')));
   });
@@ -375,7 +348,6 @@ t.test("a clone waits for its original, and never gets another namespace's volum
     clones.map((volume) => [volume.spec.claimRef.name, operationOf(volume).source.volume]),
     [['copy', volumeName]],
   );
-  await cluster.stop();
 });
 
 t.test('a local-path volume from saved YAML keeps its files, and binds to its claim from saved YAML', async (t) => {
@@ -385,7 +357,7 @@ t.test('a local-path volume from saved YAML keeps its files, and binds to its cl
     { ...volume('', '1Gi').spec, persistentVolumeReclaimPolicy: 'Delete', claimRef },
   );
   saved.metadata.annotations[generationAnnotation] = '1';
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(nodes, { metadata: { name: 'n' } });
     client.seed(persistentvolumes, saved);
   });
@@ -396,15 +368,14 @@ t.test('a local-path volume from saved YAML keeps its files, and binds to its cl
   await cluster.client.create(persistentvolumeclaims, savedClaim);
   await cluster.settle();
   t.equal((await cluster.get(persistentvolumeclaims, 'default/data')).status.phase, 'Bound');
-  await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
+  await cluster.client.delete(persistentvolumeclaims, data);
   await cluster.advance(3);
   t.ok(hasDeleteRequest(await get()), "the new claim's deletion is an order");
-  await cluster.stop();
 });
 
 t.test('a released volume that nothing will empty or delete says so', async (t) => {
   const claimRef = { namespace: 'default', name: 'gone', uid: 'u' };
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     for (const policy of ['Retain', 'Recycle', 'Delete'])
       client.seed(persistentvolumes, volume(policy, '1Gi', { claimRef, persistentVolumeReclaimPolicy: policy }));
   });
@@ -413,7 +384,6 @@ t.test('a released volume that nothing will empty or delete says so', async (t) 
     (await cluster.all(persistentvolumes)).map(({ status }) => status?.phase),
     ['Failed', 'Failed', 'Released'],
   );
-  await cluster.stop();
 });
 
 t.test('a local-path volume has the type that is asked for, in the directory that its node names', async (t) => {
@@ -487,7 +457,7 @@ t.test('a local-path claim grows at once, or after its node has if the size is e
     conditions: [{ status: 'True', lastTransitionTime: /T/ }, { message: 'not enough' }],
   });
   const less = { spec: { resources: { requests: { storage: '1500Mi' } } } };
-  await cluster.client.patch(persistentvolumeclaims, { namespace: 'default', name: 'sized' }, less, { type: 'merge' });
+  await cluster.patch(persistentvolumeclaims, { namespace: 'default', name: 'sized' }, less);
   t.same(await stateOf('sized'), ['1500Mi', '1Gi', '1Gi', 'Resizing', 'NodeResizeError']);
   await report({ metadata: { annotations: { [grownAnnotation]: '1500Mi' } }, status: { reason: null, message: null } });
   t.same(await stateOf('sized'), [undefined, '1500Mi', '1500Mi']);
@@ -512,9 +482,7 @@ t.test('enforceSize is recorded on the volume, and a bad value is refused', asyn
       volumeBindingMode: 'WaitForFirstConsumer',
       parameters: { enforceSize },
     });
-    const { metadata, spec } = claim(name, '1Gi', { storageClassName: name });
-    const annotations = { [selectedNode]: 'n' };
-    cluster.client.seed(persistentvolumeclaims, { metadata: { ...metadata, annotations }, spec });
+    cluster.client.seed(persistentvolumeclaims, placed(name, { storageClassName: name }));
   }
   await cluster.start();
   await cluster.advance(3);
@@ -535,10 +503,9 @@ t.test('a local-path volume that is deleted before it is bound goes', async (t) 
     { ...volume('', '1Gi').spec, persistentVolumeReclaimPolicy: 'Delete', claimRef },
   );
   made.metadata.deletionTimestamp = '2026-01-01T00:00:00Z';
-  const cluster = await started(({ client }) => {
+  await using cluster = await started(({ client }) => {
     client.seed(persistentvolumeclaims, { ...claim('data', '1Gi'), metadata: claimRef });
     client.seed(persistentvolumes, { ...made, status: { phase: 'Pending' } });
   });
   t.same(await cluster.names(persistentvolumes), []);
-  await cluster.stop();
 });

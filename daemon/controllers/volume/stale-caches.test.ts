@@ -47,7 +47,7 @@ t.test('a pod that the cache lacks protects its claim', async (t) => {
 
 t.test('a claim that only the cache has takes no volume', async (t) => {
   const cluster = await started(t, claims);
-  await cluster.client.patch(claims, key, { metadata: { finalizers: null } }, { type: 'merge' });
+  await cluster.patch(claims, key, { metadata: { finalizers: null } });
   await cluster.client.delete(claims, key);
   await cluster.client.create(volumes, volume('free'));
   await cluster.advance(1);
@@ -61,7 +61,7 @@ t.test('a claim whose volume the cache lacks is not lost', async (t) => {
     metadata: { annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } },
     spec: { volumeName: 'disk' },
   };
-  await cluster.client.patch(claims, key, bound, { type: 'merge' });
+  await cluster.patch(claims, key, bound);
   await cluster.advance(1);
   t.equal((await cluster.get(claims, 'default/data')).status.phase, 'Bound');
 });

@@ -7,7 +7,7 @@ import { TestCluster } from '../testing/test-cluster.ts';
 import { claimFinalizer } from './volume-protection.ts';
 
 t.test('a pod that waits for its own claim to go protects it only until it has stopped', async (t) => {
-  const cluster = new TestCluster({ controllers: ['persistentvolumeclaim-protection-controller'] });
+  await using cluster = new TestCluster({ controllers: ['persistentvolumeclaim-protection-controller'] });
   const deletionTimestamp = '2026-01-01T00:00:00Z';
   for (const [name, deletionGracePeriodSeconds] of Object.entries({ stopped: 0, stopping: 30, unowned: 0 })) {
     const metadata = { deletionTimestamp, deletionGracePeriodSeconds, finalizers: ['foregroundDeletion'] };
@@ -18,5 +18,4 @@ t.test('a pod that waits for its own claim to go protects it only until it has s
   }
   await cluster.start();
   t.same(await cluster.names(claims), ['default/stopping', 'default/unowned']);
-  await cluster.stop();
 });

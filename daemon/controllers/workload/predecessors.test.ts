@@ -15,13 +15,7 @@ async function deleteOnA(cluster: ThreeNodes) {
   return pod;
 }
 
-const end = (cluster: ThreeNodes, pod) =>
-  cluster.client.patch(
-    pods,
-    objectKey(pod),
-    { status: { phase: 'Succeeded' } },
-    { type: 'merge', subresource: 'status' },
-  );
+const end = (cluster: ThreeNodes, pod) => cluster.patchStatus(pods, objectKey(pod), { phase: 'Succeeded' });
 
 for (const [name, spec] of Object.entries({ 'the default strategy': {}, Recreate: recreate, 'maxSurge: 0': noSurge }))
   t.test(`with ${name}, a deleted writer is replaced once it has stopped`, async (t) => {

@@ -32,7 +32,7 @@ async function started(t: Test, resource: Resource, spec: object) {
   await cluster.start();
   await cluster.converge();
   const edit = async (spec: object): Promise<void> => {
-    await cluster.client.patch(resource, key, { spec }, { type: 'merge' });
+    await cluster.patch(resource, key, { spec });
     await cluster.advance(1);
   };
   const running = async () =>
@@ -105,12 +105,7 @@ t.test('a claim that was orphaned is not given back to its deleted StatefulSet',
   });
   frozen.add(statefulsets);
   await cluster.client.delete(statefulsets, key);
-  await cluster.client.patch(
-    persistentvolumeclaims,
-    { ...key, name: 'data-a-0' },
-    { metadata: { ownerReferences: null } },
-    { type: 'merge' },
-  );
+  await cluster.patch(persistentvolumeclaims, { ...key, name: 'data-a-0' }, { metadata: { ownerReferences: null } });
   cluster.becomesReady = () => false;
   await cluster.runPods();
   t.equal((await cluster.all(persistentvolumeclaims))[0].metadata.ownerReferences, undefined);

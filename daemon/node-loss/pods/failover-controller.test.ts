@@ -35,7 +35,7 @@ t.test('each available replacement relieves one pod, and scaling down takes the 
   for (const name of 'ab') await cluster.request(name, 'NodeDrain');
   await cluster.place('c');
   t.match(await cluster.layout(), /^[ab]:NodeDrain c pending$/);
-  await cluster.client.patch(deployments, web, { spec: { replicas: 1 } }, { type: 'merge' });
+  await cluster.patch(deployments, web, { spec: { replicas: 1 } });
   t.equal(await cluster.layout(), 'c');
 });
 
@@ -46,7 +46,7 @@ t.test('a rollout overtakes a replacement without losing the only replica', asyn
   await cluster.request('a', 'NodeDrain');
   await cluster.place('b', false);
   const template = { metadata: { annotations: { restarted: 'now' } } };
-  await cluster.client.patch(deployments, web, { spec: { template } }, { type: 'merge' });
+  await cluster.patch(deployments, web, { spec: { template } });
   t.equal(await cluster.layout(), 'a:NodeDrain b:unready pending');
   await cluster.place('c');
   t.equal(await cluster.layout(), 'c');
@@ -242,6 +242,6 @@ t.test("an operator's unready primary gets no traffic that another pod can take"
   t.equal(await servedBy('all'), 'b');
 
   const promotion = { metadata: { labels: { role: 'primary' } } };
-  await cluster.client.patch(pods, { namespace: 'default', name: 'standby' }, promotion, { type: 'merge' });
+  await cluster.patch(pods, { namespace: 'default', name: 'standby' }, promotion);
   t.equal(await servedBy('web'), 'b');
 });

@@ -13,7 +13,7 @@ async function marks(cluster: ThreeNodes): Promise<boolean[]> {
 }
 
 const change = (cluster: ThreeNodes, spec: object) =>
-  cluster.client.patch(deployments, { namespace: 'default', name: 'web' }, { spec }, { type: 'merge' });
+  cluster.patch(deployments, { namespace: 'default', name: 'web' }, { spec });
 
 t.test('the condition follows the number of replicas, without a Service and without fast-failover', async (t) => {
   const cluster = await start(t);

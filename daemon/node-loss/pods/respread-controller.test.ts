@@ -85,7 +85,7 @@ t.test("a move waits for its budget, and for a node's frozen Service rules", asy
   await cluster.pass(90);
   t.equal(await cluster.layout(), 'a a');
   await cluster.judge('c', 'DaemonSilent');
-  await cluster.client.patch(poddisruptionbudgets, metadata, { spec: { minAvailable: 1 } }, { type: 'merge' });
+  await cluster.patch(poddisruptionbudgets, metadata, { spec: { minAvailable: 1 } });
   await cluster.pass(20);
   t.equal(await cluster.layout(), 'a a');
   await cluster.judge('c');
@@ -95,9 +95,7 @@ t.test("a move waits for its budget, and for a node's frozen Service rules", asy
 
 t.test('a move that a quota refuses is taken back', async (t) => {
   const cluster = await crowded(t);
-  cluster.client.react(({ verb, resource }) => {
-    if (verb === 'create' && resource === 'pods') throw new Error('exceeded quota');
-  });
+  cluster.refuse('create', 'pods', new Error('exceeded quota'));
   await cluster.pass(90);
   t.equal(await cluster.layout(), 'a a');
   t.match((await cluster.eventTexts()).join(), /FailedCreate.*exceeded quota/);

@@ -73,7 +73,7 @@ export class ThreeNodes extends TestCluster {
   }
 
   async cordon(name: string, unschedulable = true): Promise<void> {
-    await this.client.patch(nodes, { name }, { spec: { unschedulable } }, { type: 'merge' });
+    await this.patch(nodes, { name }, { spec: { unschedulable } });
     await this.settle();
   }
 
