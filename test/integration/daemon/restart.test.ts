@@ -103,7 +103,13 @@ await t.test('pods live through an orderly stop and are adopted by the next star
   mkdirSync(join(node.dataDir, 'containerd/config.toml.d'), { recursive: true });
   writeFileSync(join(node.dataDir, 'containerd/config.toml.d/log.toml'), '[debug]\nlevel = "warn"\n');
   await node.start();
-  t.not(containerd(), earlier, 'a new configuration restarts containerd');
+  const reconfigured = containerd();
+  t.not(reconfigured, earlier, 'a new configuration restarts containerd');
+
+  await node.stop();
+  process.kill(reconfigured, 'SIGSTOP');
+  await node.start();
+  t.not(containerd(), reconfigured, 'a containerd that hangs is replaced');
   t.same(
     (await runningContainers()).map(({ id }) => id).sort(),
     before.map(({ id }) => id).sort(),

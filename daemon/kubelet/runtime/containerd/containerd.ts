@@ -169,7 +169,7 @@ async function writeConfig(
   return base;
 }
 
-/** For a containerd that has outdated settings. Returns the problem to report if it cannot be restarted now. */
+/** Returns why a containerd that has outdated settings, or hangs, cannot be restarted now. */
 async function whyNoRestart({ dataDir, hasKubelet }: ContainerdOptions, socket: string): Promise<string | undefined> {
   if (isNearlyFull(join(dataDir, 'containerd'))) return 'its disk is full: make room, and restart balsad';
   // A restart would kill the containers of a shim that is only slow, and keep the node NotReady for one that is stuck.
@@ -182,13 +182,15 @@ async function answers(socket: string): Promise<boolean> {
   if (!existsSync(socket)) return false;
   const runtime = connectRuntime(`unix://${socket}`);
   try {
-    await runtime.version();
     await runtime.status();
     return true;
   } finally {
     runtime.close();
   }
 }
+
+/** People restart balsad because containerd hangs, so it gets only one chance to answer. */
+const hangs = async (socket: string): Promise<boolean> => !(await answers(socket).catch(() => false));
 
 async function linkIfReady(socket: string, names: SocketNames | undefined, logger: Logger): Promise<boolean> {
   if (!(await answers(socket))) return false;
@@ -227,8 +229,8 @@ async function prepareSecurityModules({ selinux, logger }: ContainerdOptions): P
 
 /**
  * Runs a containerd of our own, beside any the host has: own root, state, socket and configuration. One that an earlier
- * `balsad` left behind is adopted unless its program, configuration, environment or CAs have changed. Otherwise it is
- * replaced (containers live on under their shims either way). Rejects when it does not start.
+ * `balsad` left behind is adopted unless it hangs, or its program, configuration, environment or CAs have changed.
+ * Then it is replaced (containers live on under their shims either way). Rejects when it does not start.
  */
 export async function startContainerd(options: ContainerdOptions): Promise<Containerd> {
   const { logger, binary: program = 'containerd' } = options;
@@ -269,7 +271,7 @@ export async function startContainerd(options: ContainerdOptions): Promise<Conta
   const adoptOrStart = async (): Promise<string | undefined> => {
     const pid = recordedPid(service);
     if (pid !== undefined) {
-      const isCurrent = hasStartedWith(recordFile, pid, startDigest(command, configFile));
+      const isCurrent = hasStartedWith(recordFile, pid, startDigest(command, configFile)) && !(await hangs(socket));
       const obstacle = isCurrent ? undefined : await whyNoRestart(options, socket);
       if ((isCurrent || obstacle) && (await supervisor.adopt(pid, isReady)))
         return obstacle && `containerd keeps its previous settings, because ${obstacle}`;
