@@ -1,4 +1,4 @@
-import { accessSync, constants } from 'node:fs';
+import { accessSync, constants, existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 const systemDirectories = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
@@ -9,6 +9,8 @@ export function programDirectories(path: string = process.env['PATH'] ?? ''): st
 }
 
 function isExecutable(path: string): boolean {
+  // An error costs far more than this call, and most directories lack the program.
+  if (!existsSync(path)) return false;
   try {
     accessSync(path, constants.X_OK);
     return true;
