@@ -12,7 +12,7 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { ManualClock } from '../../../daemon/lib/testing/manual-clock.ts';
 import { serviceAccount } from '../../../daemon/node/identities.ts';
-import { ask, type Handler, startLab } from './lab.ts';
+import { ask, type Handler, ruleOf, startLab } from './lab.ts';
 import { startPebble } from './pebble.ts';
 
 /** Not the node's, to which no request goes through a proxy. */
@@ -76,8 +76,7 @@ export async function startAcmeLab(t) {
 
     /** Creates or replaces one. */
     ingress(key: string, hosts: string[], { annotations = {}, secretName = named(key).name } = {}) {
-      const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } }];
-      const rules = hosts.map((host) => ({ host, http: { paths } }));
+      const rules = hosts.map((host) => ruleOf(host, 'web'));
       const ingress = {
         apiVersion: 'networking.k8s.io/v1',
         kind: 'Ingress',

@@ -4,19 +4,12 @@ import { connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import t from 'tap';
 import { readRecord, recordedKeys } from '../../../daemon/acme/order-record.ts';
-import {
-  configmaps,
-  customresourcedefinitions,
-  events,
-  ingresses,
-  nodes,
-  secrets,
-} from '../../../daemon/apimachinery/types/resources.ts';
+import { configmaps, events, ingresses, nodes, secrets } from '../../../daemon/apimachinery/types/resources.ts';
 import { challengeRecord } from '../../../daemon/haproxy/acme-challenges.ts';
 import { metrics } from '../../../daemon/lib/metrics/metrics.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { asks, named, pebbleAddress, soon, startAcmeLab } from './acme-lab.ts';
-import { gatewayCrds, resourceOf } from './gateway-crds.ts';
+import { gatewayObject, resourceOf } from './gateway-crds.ts';
 import { ask } from './lab.ts';
 
 /** Certificates from pebble, validated through a real HAProxy. */
@@ -29,7 +22,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const nginx = 'nginx.ingress.kubernetes.io';
   const hostsOf = ({ subjectAltName }) => subjectAltName.replaceAll('DNS:', '').split(', ').sort();
   const nextIn = (ms) => new RegExp(`next attempt at ${new Date(clock.now() + ms).toISOString().slice(0, 19)}`);
-  const patchSecret = (name, patch) => admin.patch(secrets, named(name), patch, { type: 'merge' });
+  const patchSecret = (name, patch) => lab.mergePatch(secrets, named(name), patch);
   const refuse =
     (status, type, headers = {}, detail = 'no') =>
     (_, response) =>
@@ -266,21 +259,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   await t.test('a Gateway gets one once it listens for HTTP', async (t) => {
     await lead();
-    for (const crd of gatewayCrds) await admin.create(customresourcedefinitions, crd);
+    await lab.installGatewayApi();
     const gateways = resourceOf('Gateway');
     const tls = { certificateRefs: [{ name: 'gate' }] };
     const listeners = [{ name: 'https', port: 443, protocol: 'HTTPS', hostname: 'gate.example', tls }];
-    const gateway = {
-      apiVersion: 'gateway.networking.k8s.io/v1',
-      kind: 'Gateway',
-      metadata: { ...named('gate'), annotations: asks },
-      spec: { gatewayClassName: 'balsa', listeners },
-    };
-    await soon('the CRD', () => admin.create(gateways, gateway));
+    const gateway = gatewayObject('Gateway', 'gate', { gatewayClassName: 'balsa', listeners }, { annotations: asks });
+    await admin.create(gateways, gateway);
     await event('gate', /CertificateRefused/);
     t.match(await why(gateways), [{ id: 'Certificate', evidence: [/add a listener with protocol HTTP/] }]);
     const spec = { listeners: [...listeners, { name: 'http', port: 80, protocol: 'HTTP' }] };
-    await admin.patch(gateways, named('gate'), { spec }, { type: 'merge' });
+    await lab.mergePatch(gateways, named('gate'), { spec });
     t.equal((await verified('gate.example')).status, 404);
     await admin.delete(gateways, named('gate'));
   });

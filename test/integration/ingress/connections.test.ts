@@ -9,7 +9,7 @@ import { endpointslices, ingresses } from '../../../daemon/apimachinery/types/re
 import { ManualReachability } from '../../../daemon/client/testing/manual-reachability.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
-import { ask, echo, nodeAddress, startLab, until, upstreamAddress } from './lab.ts';
+import { ask, echo, nodeAddress, ruleOf, startLab, until, upstreamAddress } from './lab.ts';
 
 /** What happens on long-lived connections. It differs between HAProxy's versions, so this runs on both stacks. */
 if (inPrivateNetwork(t, import.meta.url)) {
@@ -37,11 +37,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       },
     });
     upstream.on('connection', (socket) => sockets.push(socket));
-    const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }];
-    await lab.admin.create(ingresses, {
-      metadata: { namespace: 'default', name },
-      spec: { ingressClassName: 'balsa', rules: [{ host: name, http: { paths } }] },
-    });
+    await lab.ingress({ name }, { rules: [ruleOf(name, name)] });
   }
   await lab.start({ sources: ['ingress'] });
   await until('the routes', async () => (await ask('h2c')).by === 'h2c');
@@ -57,11 +53,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     return { status: headers[':status'], body: await text(stream) };
   };
   const moveTo = (name: string, ...addresses: string[]) =>
-    lab.admin.patch(
+    lab.mergePatch(
       endpointslices,
       { namespace: 'default', name },
       { endpoints: addresses.map((address) => ({ addresses: [address] })) },
-      { type: 'merge' },
     );
 
   await t.test('uploads get a large window where HAProxy does not size it', async (t) => {
@@ -83,13 +78,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       // gRPC shares the backend's connections on every HAProxy.
       const call = { ':method': 'POST', ':authority': host, 'content-type': 'application/grpc' };
       await text(session.request(call).end('x'));
-      const [headers] = await once(
-        session
-          .request({ ...call, ':path': '/drop' })
-          .end('x')
-          .resume(),
-        'response',
-      );
+      const dropped = session.request({ ...call, ':path': '/drop' }).end('x');
+      const [headers] = await once(dropped.resume(), 'response');
       t.equal(headers[':status'], 502, `${host}, gRPC`);
 
       // Like a browser, curl sends a request again if a connection that it has reused closes without an answer.
@@ -152,7 +142,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
         return `${[...seen].sort()}` === `${addresses}`;
       });
     await lab.stop();
-    await lab.admin.patch(endpointslices, key, { endpoints }, { type: 'merge' });
+    await lab.mergePatch(endpointslices, key, { endpoints });
     const router = await lab.start({ sources: ['ingress'], reachability });
     await servedBy(near, far);
     t.same(reachability.followed, ['far', 'near']);
@@ -169,7 +159,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal(lab.pid(), pid, 'HAProxy was not reloaded');
 
     const annotations = { 'nginx.ingress.kubernetes.io/affinity': 'cookie' };
-    await lab.admin.patch(ingresses, key, { metadata: { annotations } }, { type: 'merge' });
+    await lab.mergePatch(ingresses, key, { metadata: { annotations } });
     const cookie = await eventually('a cookie', async () => (await ask('http')).headers['set-cookie']?.[0]);
     await servedBy(far);
     reachability.set({ far: suspected });
@@ -202,12 +192,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.equal(await answer(third), 'h2c');
     await lab.start({ sources: ['ingress'], bindAddresses: [nodeAddress, second] });
     await until('other addresses refuse', async () => (await answer(third)) === 'ECONNREFUSED');
-    for (const tls of [false, true])
-      t.strictSame(await Promise.all([nodeAddress, second, third].map((host) => answer(host, tls))), [
-        'h2c',
-        'h2c',
-        'ECONNREFUSED',
-      ]);
+    for (const tls of [false, true]) {
+      const answers = await Promise.all([nodeAddress, second, third].map((host) => answer(host, tls)));
+      t.strictSame(answers, ['h2c', 'h2c', 'ECONNREFUSED']);
+    }
     await until("the proxy's Service has the node's address", hasEndpoint);
 
     await lab.start({ sources: ['ingress'], bindAddresses: [third] });

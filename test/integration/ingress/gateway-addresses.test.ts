@@ -1,36 +1,20 @@
 import { createServer } from 'node:https';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
-import {
-  configmaps,
-  customresourcedefinitions,
-  endpointslices,
-  secrets,
-  services,
-} from '../../../daemon/apimachinery/types/resources.ts';
-import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
-import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startLoadBalancerController } from '../../../daemon/loadbalancer/load-balancer-controller.ts';
+import { configmaps, endpointslices, secrets, services } from '../../../daemon/apimachinery/types/resources.ts';
 import { serviceAccount } from '../../../daemon/node/identities.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
-import { gatewayCrds, resourceOf } from './gateway-crds.ts';
-import { ask, base64, echo, nodeAddress, startLab, until } from './lab.ts';
+import { gatewayObject, resourceOf } from './gateway-crds.ts';
+import { ask, echo, nodeAddress, startLab, until } from './lab.ts';
 
 /** Gateways at addresses of their own, with every kind of listener. */
 if (inPrivateNetwork(t, import.meta.url)) {
   const lab = await startLab(t);
   const { admin } = lab;
   const namespace = 'default';
-  const create = (kind, name, spec, metadata = {}) => {
-    const resource = resourceOf(kind);
-    return admin.create(resource, {
-      apiVersion: `${resource.group}/v1`,
-      kind,
-      metadata: { namespace, name, ...metadata },
-      spec,
-    });
-  };
+  const create = (kind, name, spec, metadata = {}) =>
+    admin.create(resourceOf(kind), gatewayObject(kind, name, spec, metadata));
   const get = (kind, name, more = {}) => admin.get(resourceOf(kind), { namespace, name, ...more });
   const says = (kind, name, reason, more = {}) =>
     until(`${reason} of ${name}`, async () =>
@@ -50,18 +34,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
 
   const ca = await createCa('private', new Date());
-  const pair = await issue(
-    ca,
-    { commonName: 'private.test', names: ['private.test'], usages: ['server', 'client'], days: 1 },
-    new Date(),
-  );
+  const subject = {
+    commonName: 'private.test',
+    names: ['private.test'],
+    usages: ['server', 'client'],
+    days: 1,
+  } as const;
+  const pair = await issue(ca, subject, new Date());
   const caCertificateRefs = [{ kind: 'ConfigMap', name: 'ca' }];
   await admin.create(configmaps, { metadata: { namespace, name: 'ca' }, data: { 'ca.crt': ca.cert } });
-  await admin.create(secrets, {
-    metadata: { namespace, name: 'client' },
-    type: 'kubernetes.io/tls',
-    data: { 'tls.crt': base64(pair.cert), 'tls.key': base64(pair.key) },
-  });
+  await lab.secret('client', { 'tls.crt': pair.cert, 'tls.key': pair.key });
   await lab.tlsSecret(namespace, 'edge', 'edge');
   for (const name of ['a', 'b']) await lab.service(name);
   await lab.service('secure', { speaks: 'https' });
@@ -70,8 +52,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   createServer({ ...pair, ca: ca.cert, requestCert: true }, echo('private'))
     .listen(port)
     .unref();
-  for (const crd of gatewayCrds) await admin.create(customresourcedefinitions, crd);
-  for (const { spec } of gatewayCrds) await until(spec.names.kind, () => admin.list(resourceOf(spec.names.kind)));
+  await lab.installGatewayApi();
 
   const tls = { certificateRefs: [{ name: 'edge' }] };
   const listeners = [
@@ -94,10 +75,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await lab.start({ sources: ['gateway'] });
     await says('Gateway', 'old', 'Programmed');
     const pool = ['10.9.0.100-10.9.0.110'];
-    const logger = createLogger('pool', 'error');
-    const informers = createSharedInformers(admin, logger);
-    const allocator = await startLoadBalancerController({ client: admin, informers, pool, logger });
-    t.teardown(() => Promise.all([allocator.stop(), informers.stop()]));
+    await lab.allocateFrom(t, pool);
     await lab.start({ sources: ['gateway'], pool });
     await gateway('main', listeners, {
       addresses: [{ value: host }],
@@ -144,12 +122,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
       [endpointslices, { metadata: { ownerReferences: null } }],
       [endpointslices, { metadata: { labels: null } }],
     ]) {
-      await admin.patch(resource, child, edit, { type: 'merge' });
+      await lab.mergePatch(resource, child, edit);
       await until(`${JSON.stringify(edit)} undone`, async () => isDeepStrictEqual(await contents(), before));
     }
-    await admin.patch(services, child, { metadata: { annotations: { added: 'a' } } }, { type: 'merge' });
+    await lab.mergePatch(services, child, { metadata: { annotations: { added: 'a' } } });
     const spec = { infrastructure: { annotations: null } };
-    await admin.patch(resourceOf('Gateway'), { namespace, name: 'second' }, { spec }, { type: 'merge' });
+    await lab.mergePatch(resourceOf('Gateway'), { namespace, name: 'second' }, { spec });
     await until('only the added annotation', async () =>
       isDeepStrictEqual((await held())[0].metadata.annotations, { added: 'a' }),
     );
@@ -158,12 +136,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await says('GatewayClass', 'balsa', 'Accepted', { namespace: undefined });
     await reaches('b', 'app.test', { host: '10.9.0.100' });
     t.equal((await held())[0]?.metadata.uid, metadata.uid, 'an absent class releases no address');
-    await admin.patch(
-      resourceOf('Gateway'),
-      { namespace, name: 'second' },
-      { metadata: { annotations: { 'balsa.io/gateway-address': 'nodes' } } },
-      { type: 'merge' },
-    );
+    const annotations = { 'balsa.io/gateway-address': 'nodes' };
+    await lab.mergePatch(resourceOf('Gateway'), { namespace, name: 'second' }, { metadata: { annotations } });
     await reaches('b', 'app.test', { host: nodeAddress });
     await until('the address given back', async () => (await held()).length === 0);
   });
@@ -201,13 +175,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
       filters: [{ type: 'CORS', cors }],
     });
     await reaches('b', 'cors.test', { method: 'OPTIONS' });
-    const preflight = async (origin) =>
-      (
-        await reaches(204, 'cors.test', {
-          method: 'OPTIONS',
-          headers: { origin, 'access-control-request-method': 'PUT' },
-        })
-      ).headers;
+    const preflight = async (origin) => {
+      const headers = { origin, 'access-control-request-method': 'PUT' };
+      return (await reaches(204, 'cors.test', { method: 'OPTIONS', headers })).headers;
+    };
     t.match(await preflight('https://a.shop.test'), {
       'access-control-allow-origin': 'https://a.shop.test',
       'access-control-allow-methods': 'PUT',

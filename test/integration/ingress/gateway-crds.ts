@@ -16,6 +16,13 @@ const kinds: readonly GatewayKind[] = [
 /** Older releases serve ReferenceGrant only as v1beta1. */
 export const resourceOf = (kind: GatewayKind) => gatewayResource(kind, kind === 'ReferenceGrant' ? 'v1beta1' : 'v1');
 
+/** In the namespace `default`, unless `metadata` names another. */
+export function gatewayObject(kind: GatewayKind, name: string, spec: object, metadata: object = {}) {
+  const { version, namespaced } = resourceOf(kind);
+  const place = namespaced ? { namespace: 'default', name, ...metadata } : { name };
+  return { apiVersion: `${group}/${version}`, kind, metadata: place, spec };
+}
+
 /** The CRDs of Gateway API without their schemas, and so without defaults and validation. */
 export const gatewayCrds = kinds.map(resourceOf).map(({ version, resource, kind, namespaced }) => ({
   apiVersion: 'apiextensions.k8s.io/v1',

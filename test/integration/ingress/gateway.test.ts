@@ -16,8 +16,8 @@ import {
 import { deleteObjectsOfDisabledParts } from '../../../daemon/node/disabled-parts.ts';
 import { serviceAccount } from '../../../daemon/node/identities.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
-import { gatewayCrds, resourceOf } from './gateway-crds.ts';
-import { ask, echo, nodeAddress, startLab, until, upstreamAddress } from './lab.ts';
+import { gatewayCrds, gatewayObject, resourceOf } from './gateway-crds.ts';
+import { ask, by, echo, nodeAddress, ruleOf, startLab, until, upstreamAddress } from './lab.ts';
 
 /** Gateway API with real requests, after the descriptions of its conformance tests. */
 if (inPrivateNetwork(t, import.meta.url)) {
@@ -28,27 +28,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
     return kind === 'GatewayClass' ? { name } : { namespace, name };
   };
   const create = (kind, key, spec) => {
-    const resource = resourceOf(kind);
-    return admin.create(resource, {
-      apiVersion: `${resource.group}/${resource.version}`,
-      kind,
-      metadata: keyOf(kind, key),
-      // As on the wire, without undefined values.
-      spec: JSON.parse(JSON.stringify(spec)),
-    });
+    const { name, namespace } = keyOf(kind, key);
+    // As on the wire, without undefined values.
+    return admin.create(resourceOf(kind), JSON.parse(JSON.stringify(gatewayObject(kind, name, spec, { namespace }))));
   };
-  const change = (kind, key, spec) => admin.patch(resourceOf(kind), keyOf(kind, key), { spec }, { type: 'merge' });
+  const change = (kind, key, spec) => lab.mergePatch(resourceOf(kind), keyOf(kind, key), { spec });
   const get = (kind, key) => admin.get(resourceOf(kind), keyOf(kind, key));
   const gateway = (key, listeners, more = {}) =>
     create('Gateway', key, { gatewayClassName: 'balsa', listeners, ...more });
   const http = (name, port, more = {}) => ({ name, port, protocol: 'HTTP', ...more });
-  const https = (name, port, certificate, more = {}) => ({
-    name,
-    port,
-    protocol: 'HTTPS',
-    tls: { certificateRefs: [certificate] },
-    ...more,
-  });
+  const https = (name, port, certificate, more = {}) =>
+    http(name, port, { protocol: 'HTTPS', tls: { certificateRefs: [certificate] }, ...more });
   const backend = (name, more = {}) => ({ name, port: 80, ...more });
   const to = (name, ...matches) => ({ ...(matches.length > 0 && { matches }), backendRefs: [backend(name)] });
   const route = (key, rules, more = {}) =>
@@ -60,7 +50,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
   const prefix = (value, more = {}) => ({ path: { value }, ...more });
   const pairs = (record) => Object.entries(record).map(([name, value]) => ({ name, value }));
-  const by = async (url, options?) => (await ask(url, options)).by;
   let marks = 0;
   /** Resolves when HAProxy has all that was created before. */
   const applied = async () => {
@@ -105,10 +94,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
   await lab.start({ sources: ['gateway'] });
 
   await t.test('the class comes with the CRDs', async (t) => {
-    for (const crd of gatewayCrds) await admin.create(customresourcedefinitions, crd);
+    await lab.installGatewayApi();
     await hasStatus(t, 'GatewayClass', 'balsa', '');
     t.ok((await get('GatewayClass', 'balsa')).status.supportedFeatures.some(({ name }) => name === 'HTTPRoute'));
-    for (const { spec } of gatewayCrds) await until(spec.names.kind, () => admin.list(resourceOf(spec.names.kind)));
     await create('GatewayClass', 'theirs', { controllerName: 'example.com/other' });
     await create('GatewayClass', 'tuned', {
       controllerName: 'balsa.io/gateway',
@@ -433,18 +421,11 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test("a route's status follows its parents, and keeps those of other controllers", async (t) => {
+    const lastTransitionTime = '2026-01-01T00:00:00Z';
     const theirs = {
       parentRef: { group: 'gateway.networking.k8s.io', kind: 'Gateway', name: 'not-ours' },
       controllerName: 'example.com/other',
-      conditions: [
-        {
-          type: 'Accepted',
-          status: 'True',
-          reason: 'Accepted',
-          message: '',
-          lastTransitionTime: '2026-01-01T00:00:00Z',
-        },
-      ],
+      conditions: [{ type: 'Accepted', status: 'True', reason: 'Accepted', message: '', lastTransitionTime }],
     };
     await route('shared', [to('a')], { parentRefs: [{ name: 'not-ours' }] });
     await admin.patch(
@@ -481,12 +462,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       );
       t.teardown(() => server.forceShutdown());
       await lab.service(name);
-      await admin.patch(
-        endpointslices,
-        { namespace: 'default', name },
-        { ports: [{ port: 7000 + index }] },
-        { type: 'merge' },
-      );
+      await lab.mergePatch(endpointslices, { namespace: 'default', name }, { ports: [{ port: 7000 + index }] });
     }
     await create('GRPCRoute', 'grpc', {
       parentRefs: [{ name: 'hosts', sectionName: 'grpc' }],
@@ -538,22 +514,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await change('HTTPRoute', 'match', { rules: [to('new')] });
     await applied();
     await lab.start();
-    await admin.create(ingresses, {
-      metadata: { namespace: 'default', name: 'beside' },
-      spec: {
-        ingressClassName: 'balsa',
-        rules: [
-          {
-            host: 'match.test',
-            http: {
-              paths: [
-                { path: '/ingress', pathType: 'Prefix', backend: { service: { name: 'c', port: { number: 80 } } } },
-              ],
-            },
-          },
-        ],
-      },
-    });
+    await lab.ingress({ name: 'beside' }, { rules: [ruleOf('match.test/ingress', 'c')] });
     await until('the Ingress', async () => (await by('match.test/ingress')) === 'c');
     going = false;
     await Promise.all(load);

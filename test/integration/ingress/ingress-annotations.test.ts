@@ -13,7 +13,6 @@ import {
   ingressclasses,
   ingresses,
   pods,
-  secrets,
   serviceaccounts,
   services,
 } from '../../../daemon/apimachinery/types/resources.ts';
@@ -21,20 +20,24 @@ import { stopHaproxy } from '../../../daemon/haproxy/haproxy.ts';
 import { runtimeCommand } from '../../../daemon/haproxy/stats-socket.ts';
 import { createCa } from '../../../daemon/transport/tls/certificate.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
-import { ask, base64, dnsAddress, echo, nodeAddress, startLab, until, upstreamAddress } from './lab.ts';
+import {
+  ask,
+  by,
+  dnsAddress,
+  echo,
+  nginxAnnotations,
+  nodeAddress,
+  ruleOf,
+  startLab,
+  until,
+  upstreamAddress,
+} from './lab.ts';
 
 /** What Ingresses and their annotations do to real requests. */
 if (inPrivateNetwork(t, import.meta.url)) {
   const lab = await startLab(t);
   const { admin } = lab;
-  const prefixed = (annotations) =>
-    Object.fromEntries(
-      Object.entries(annotations).map(([name, value]) => [
-        name.includes('/') ? name : `nginx.ingress.kubernetes.io/${name}`,
-        String(value),
-      ]),
-    );
-  const create = (
+  function create(
     name,
     annotations = {},
     {
@@ -46,20 +49,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
       namespace = 'default',
       ...spec
     } = {},
-  ) =>
-    admin.create(ingresses, {
-      metadata: { namespace, name, annotations: prefixed(annotations) },
-      spec: {
-        ingressClassName: 'balsa',
-        rules: [
-          {
-            host,
-            http: { paths: [{ path, pathType, backend: { service: { name: service, port: { number: port } } } }] },
-          },
-        ],
-        ...spec,
-      },
-    });
+  ) {
+    const rules = [ruleOf(host + path, service, { pathType, port })];
+    return lab.ingress({ namespace, name, annotations: nginxAnnotations(annotations) }, { rules, ...spec });
+  }
   let marks = 0;
   /** Resolves when HAProxy has all that was created before. */
   const applied = async () => {
@@ -67,7 +60,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create(name);
     await until(name, async () => (await ask(`${name}.test`)).by === 'a');
   };
-  const by = async (url, options?) => (await ask(url, options)).by;
   const addressesOf = async (name, namespace = 'default') =>
     (await admin.get(ingresses, { namespace, name })).status?.loadBalancer?.ingress?.map(({ ip }) => ip).join() ?? '';
 
@@ -178,10 +170,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await lab.service('tls', { appProtocol: 'https', speaks: 'https' });
     await lab.service('grpcs', { speaks: 'h2' });
     for (const name of ['outside', 'local']) {
-      await admin.create(services, {
-        metadata: { namespace: 'default', name },
-        spec: { type: 'ExternalName', externalName: `${name}.example` },
-      });
+      await lab.externalName(name, `${name}.example`);
       await create(name, { 'upstream-vhost': 'outside.example' }, { service: name, port: b.port });
     }
     for (const service of ['h2c', 'tls']) await create(service, {}, { service });
@@ -196,10 +185,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('a route that leads back to the proxy ends, and leaves room for the others', async (t) => {
-    await admin.create(services, {
-      metadata: { namespace: 'default', name: 'self' },
-      spec: { type: 'ExternalName', externalName: nodeAddress },
-    });
+    await lab.externalName('self', nodeAddress);
     const clear = (...names) => ({
       'configuration-snippet': names.map((name) => `proxy_set_header ${name} "";`).join(''),
     });
@@ -309,7 +295,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const as = (credentials) => by('basic.test', { tls: true, auth: credentials });
     t.equal(await as(`apr:${password}`), 401, 'no Secret yet');
     t.match(await lab.event('basic', 'InvalidAuthSecret'), /default\/users does not exist/);
-    await admin.create(secrets, { metadata: { namespace: 'default', name: 'users' }, data: { auth: base64(auth) } });
+    await lab.secret('users', { auth });
     await until('the users', async () => (await as('plain:short')) === 'a');
     for (const user of ['apr', 'apr', "o'crypt #", 'sha']) {
       t.equal(await as(`${user}:${password}`), 'a', user);
@@ -412,7 +398,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const handler = (_, response) => response.end(String(++questions));
     const { port } = await lab.service('idp', { speaks: 'https', names: [name], handler });
     for (const [name, { cert }] of Object.entries({ ca: lab.authority, stranger: await createCa('other', new Date()) }))
-      await admin.create(secrets, { metadata: { namespace: 'default', name }, data: { 'ca.crt': base64(cert) } });
+      await lab.secret(name, { 'ca.crt': cert });
     const [url, address] = [name, upstreamAddress].map((host) => `https://${host}:${port}/`);
     const refused = {
       'no-ca': [{ 'auth-url': url, 'proxy-ssl-verify': 'off' }, 500],
@@ -452,31 +438,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create('one-at-a-time', { 'limit-connections': 1 }, { service: 'held' });
     const held = await lab.service('held', { handler: () => {} });
     await applied();
-    for (const headers of [{}, { 'transfer-encoding': 'chunked' }]) {
+    const chunked = { 'transfer-encoding': 'chunked' };
+    for (const headers of [{}, chunked])
       t.equal((await ask('size.test', { method: 'POST', headers, body: 'x'.repeat(65_536) })).seen.length, 65_536);
-      const declared = { 'content-length': 65_537 };
-      t.equal(
-        await by(
-          'size.test',
-          'transfer-encoding' in headers
-            ? { method: 'POST', headers, body: 'x'.repeat(65_537) }
-            : { method: 'POST', headers: declared },
-        ),
-        413,
-      );
-    }
+    t.equal(await by('size.test', { method: 'POST', headers: { 'content-length': 65_537 } }), 413);
+    t.equal(await by('size.test', { method: 'POST', headers: chunked, body: 'x'.repeat(65_537) }), 413);
     const session = http2.connect(`https://${nodeAddress}`, { rejectUnauthorized: false });
     const stream = session.request({ ':authority': 'size.test', ':method': 'POST' }).end('x'.repeat(70_000));
-    t.equal(
-      (
-        await once(
-          stream.on('error', () => {}),
-          'response',
-        )
-      )[0][':status'],
-      413,
-      'HTTP/2 without a length',
-    );
+    stream.on('error', () => {});
+    const [refusal] = await once(stream, 'response');
+    t.equal(refusal[':status'], 413, 'HTTP/2 without a length');
     session.destroy();
     t.equal(await by('slow.test/never'), 504);
 
@@ -540,18 +511,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create('bad-regex', { 'use-regex': true }, { path: '/(' });
     // Valid, but PCRE takes no lookbehind without a bound.
     await create('refused', { 'use-regex': true }, { path: '/(?<=a+)b' });
-    const files = ['key', 'cert'].map((name) => join(lab.directory, name));
-    execFileSync(
-      'openssl',
-      ['req', '-x509', '-newkey', 'rsa:512', '-nodes', '-subj', '/CN=weak', '-keyout', files[0], '-out', files[1]],
-      { stdio: 'ignore' },
-    );
-    const [key, cert] = files.map((file) => readFileSync(file, 'base64'));
-    await admin.create(secrets, {
-      metadata: { namespace: 'default', name: 'weak' },
-      type: 'kubernetes.io/tls',
-      data: { 'tls.key': key, 'tls.crt': cert },
-    });
+    const request = 'req -x509 -newkey rsa:512 -nodes -subj /CN=weak -keyout key -out cert';
+    execFileSync('openssl', request.split(' '), { cwd: lab.directory, stdio: 'ignore' });
+    const [key, cert] = ['key', 'cert'].map((name) => readFileSync(join(lab.directory, name), 'utf8'));
+    await lab.secret('weak', { 'tls.key': key, 'tls.crt': cert });
     await create('weak', {}, { tls: [{ hosts: ['weak.test'], secretName: 'weak' }] });
     await applied();
     t.equal(await by('unknown.test'), 'a');
@@ -568,12 +531,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       );
       return addresses.join() === `${nodeAddress},,,`;
     });
-    await admin.patch(
-      ingresses,
-      { namespace: 'default', name: 'refused' },
-      [{ op: 'add', path: '/spec/rules/0/http/paths/0/path', value: '/b' }],
-      { type: 'json' },
-    );
+    const correction = [{ op: 'add', path: '/spec/rules/0/http/paths/0/path', value: '/b' }];
+    await admin.patch(ingresses, { namespace: 'default', name: 'refused' }, correction, { type: 'json' });
     await until(
       'the corrected Ingress',
       async () => (await by('refused.test/b')) === 'a' && (await addressesOf('refused')) !== '',
@@ -599,12 +558,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       ),
     );
     const annotations = { 'balsa.io/share-hosts-with': 'other' };
-    await admin.patch(
-      ingresses,
-      { namespace: 'default', name: 'first' },
-      { metadata: { annotations } },
-      { type: 'merge' },
-    );
+    await lab.mergePatch(ingresses, { namespace: 'default', name: 'first' }, { metadata: { annotations } });
     const claim = [
       { op: 'add', path: '/spec/rules/0/host', value: 'first.test' },
       { op: 'add', path: '/spec/tls', value: [{ secretName: 'thief' }] },
@@ -641,11 +595,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
         .seen.headers['x-real-ip'],
       '10.9.0.7',
     );
-    const line = await until('the log', () =>
-      readFileSync(accessLog, 'utf8')
-        .split('\n')
-        .find((one) => one.includes('logged')),
-    );
+    const line = await until('the log', () => /^.*logged.*$/m.exec(readFileSync(accessLog, 'utf8'))?.[0]);
     t.match(
       line,
       /^10\.9\.0\.7 - - \[.*\] "GET \/logged\?q HTTP\/1.1" 200 \d+ "-" "a \?b\?" "plain.test" \d+ default_a_80 10\.9\.0\.2:9000 /,

@@ -1,15 +1,13 @@
 import t from 'tap';
-import { nginxPrefix } from '../../../daemon/apimachinery/ingress-class.ts';
-import { ingresses, secrets, services } from '../../../daemon/apimachinery/types/resources.ts';
+import { services } from '../../../daemon/apimachinery/types/resources.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
-import { ask, base64, type Request, startLab, until, upstreamAddress } from './lab.ts';
+import { ask, backendOf, nginxAnnotations, type Request, ruleOf, startLab, until, upstreamAddress } from './lab.ts';
 import { snippetCases } from './snippet-cases.ts';
 
 /** What ingress-nginx does and its manual does not say, and its snippets. */
 if (inPrivateNetwork(t, import.meta.url)) {
   const lab = await startLab(t);
-  const { admin } = lab;
   let count = 100;
   /** `url` is a host and a path. Returns the name. */
   const create = async (
@@ -17,14 +15,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     annotations: Record<string, unknown> = {},
     { pathType = 'ImplementationSpecific', service = 'a', namespace = 'default', ...spec } = {},
   ): Promise<string> => {
-    const [host, path = '/'] = url.split(/(?=\/)(.*)/);
     const name = `ingress-${count++}`;
-    const paths = [{ path, pathType, backend: { service: { name: service, port: { number: 80 } } } }];
-    const entries = Object.entries(annotations).map(([key, value]) => [nginxPrefix + key, String(value ?? '')]);
-    await admin.create(ingresses, {
-      metadata: { namespace, name, annotations: Object.fromEntries(entries) },
-      spec: { ingressClassName: 'nginx', rules: [{ host, http: { paths } }], ...spec },
-    });
+    const rules = [ruleOf(url, service, { pathType })];
+    const metadata = { namespace, name, annotations: nginxAnnotations(annotations) };
+    await lab.ingress(metadata, { ingressClassName: 'nginx', rules, ...spec });
     return name;
   };
   const applied = async (): Promise<void> => {
@@ -138,7 +132,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const typo = await create('typo', { 'server-snippet': 'add_header A b' });
     await create('files', { 'server-snippet': 'location / { try_files $uri /index.html; }' });
     await create('input', { 'configuration-snippet': 'more_set_input_headers "X-User: $unknown" "A: b";' });
-    const backend = { service: { name: 'a', port: { number: 80 } } };
+    const backend = backendOf('a');
     const paths = Array.from({ length: 101 }, (_, index) => ({ path: `/${index}`, pathType: 'Prefix', backend }));
     const large = (host: string, more: string) =>
       create(host, { 'server-snippet': `rewrite ^/a /1; ${more}` }, { rules: [{ host, http: { paths } }] });
@@ -168,8 +162,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       'configuration-snippet': `auth_request_set $who $upstream_http_x_who; proxy_set_header X-User $who;
         proxy_set_header X-Country $geoip_country_code; rewrite ^/p /q break;`,
     });
-    const data = { auth: base64('ann:{PLAIN}x') };
-    await admin.create(secrets, { metadata: { namespace: 'default', name: 'users' }, data });
+    await lab.secret('users', { auth: 'ann:{PLAIN}x' });
     const basic = { 'auth-type': 'basic', 'auth-secret': 'users' };
     await create('basic', basic);
     await create('basic/kept', {
@@ -186,7 +179,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.same([asked.cookie, seen.headers['x-country']], [undefined, undefined]);
     t.equal((await ask('basic', { auth: 'ann:x' })).seen.headers.authorization, undefined);
     t.match((await ask('basic/kept', { auth: 'ann:x' })).seen.headers, { authorization: /^Basic/, 'x-user': /^ann$/ });
-    const authorization = ['admin:guess', 'ann:x'].map((credentials) => `Basic ${base64(credentials)}`);
+    const authorization = ['admin:guess', 'ann:x'].map((credentials) => `Basic ${btoa(credentials)}`);
     t.equal(await outcome('basic/kept', { headers: { authorization } }), '400', 'ann cannot pose as another user');
   });
 
@@ -201,13 +194,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
         response.end(`for ${socket.getPeerCertificate().subject?.CN} at ${socket.servername}`),
     });
     Object.assign(upstream, { requestCert: true, rejectUnauthorized: false }).setSecureContext(own);
-    const data = { 'ca.crt': base64(ca.cert) };
-    await admin.create(secrets, { metadata: { namespace: 'default', name: 'ca' }, data });
-    await admin.create(secrets, {
-      metadata: { namespace: 'default', name: 'bob' },
-      type: 'kubernetes.io/tls',
-      data: { ...data, 'tls.crt': base64(bob.cert), 'tls.key': base64(bob.key) },
-    });
+    await lab.secret('ca', { 'ca.crt': ca.cert });
+    await lab.secret('bob', { 'ca.crt': ca.cert, 'tls.crt': bob.cert, 'tls.key': bob.key });
     const toOwn = { service: 'own' };
     await create('pass', { 'ssl-passthrough': true }, toOwn);
     const kept = await create('kept', { 'ssl-passthrough': true, ...guarded }, toOwn);
@@ -261,18 +249,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
       { service: 'b' },
     );
     await lab.service('tls', { speaks: 'https' });
-    const annotations = Object.fromEntries(
-      Object.entries({ serversscheme: 'https', 'sticky.cookie': 'true', serverstransport: 'x' }).map(([key, value]) => [
-        `traefik.ingress.kubernetes.io/service.${key}`,
-        value,
-      ]),
-    );
-    await admin.patch(
-      services,
-      { namespace: 'default', name: 'tls' },
-      { metadata: { annotations } },
-      { type: 'merge' },
-    );
+    const annotations = {
+      'traefik.ingress.kubernetes.io/service.serversscheme': 'https',
+      'traefik.ingress.kubernetes.io/service.sticky.cookie': 'true',
+      'traefik.ingress.kubernetes.io/service.serverstransport': 'x',
+    };
+    await lab.mergePatch(services, { namespace: 'default', name: 'tls' }, { metadata: { annotations } });
     const traefik = await create('traefik', {}, { service: 'tls' });
     await applied();
     t.same((await ask('login', { maxHeaderSize: 70_000 })).headers['set-cookie'], cookies);

@@ -5,6 +5,7 @@ import { isRunning } from '../../../daemon/lib/processes.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { deployment, service, tlsSecret } from '../balsactl/why/manifests.ts';
 import { startPebble } from './pebble.ts';
 
 /** Ingresses and LoadBalancer Services of one node, asked with curl from its network namespace. */
@@ -16,37 +17,16 @@ const pool = '10.77.255.10-10.77.255.11';
 const node = createTestNode(t, `--load-balancer-pool=${pool}`);
 const { namespace } = node;
 
-const app = (name: string, replicas: number): string => `
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: ${name} }
-spec:
-  replicas: ${replicas}
-  selector: { matchLabels: { app: ${name} } }
-  template:
-    metadata: { labels: { app: ${name} } }
-    spec:
-      terminationGracePeriodSeconds: 1
-      containers:
-        - name: web
-          image: balsa.local/demo:v1
-          # Says its name whatever the path.
-          command:
-            - sh
-            - -c
-            - >-
-              mkdir -p /srv/www && hostname > /srv/www/index.html && echo E404:/srv/www/index.html > /srv/httpd.conf &&
-              exec httpd -f -p 8080 -h /srv/www -c /srv/httpd.conf
-          ports: [{ name: http, containerPort: 8080 }]
-          readinessProbe: { httpGet: { path: /, port: http }, periodSeconds: 1 }
----
-apiVersion: v1
-kind: Service
-metadata: { name: ${name} }
-spec:
-  selector: { app: ${name} }
-  ports: [{ name: http, port: 80, targetPort: http }]
----`;
+/** Says its name whatever the path. */
+const script = `mkdir -p /srv/www && hostname > /srv/www/index.html && echo E404:/srv/www/index.html > /srv/httpd.conf &&
+  exec httpd -f -p 8080 -h /srv/www -c /srv/httpd.conf`;
+const container = {
+  command: ['sh', '-c', script],
+  ports: [{ name: 'http', containerPort: 8080 }],
+  readinessProbe: { httpGet: { path: '/', port: 'http' }, periodSeconds: 1 },
+};
+const ports = [{ name: 'http', port: 80, targetPort: 'http' }];
+const app = (name: string) => [deployment(name, { container }), service(name, { ports })];
 
 const ingress = `
 apiVersion: networking.k8s.io/v1
@@ -84,7 +64,7 @@ await t.test('nothing runs until there is an Ingress', async (t) => {
     /balsa \(default\) +balsa\.io\/haproxy/.test(await node.kubectl(['get', 'ingressclass'])),
   );
   t.notOk(readdirSync(node.runDir).includes('ingress'));
-  await node.apply(app('one', 1) + app('two', 1));
+  await node.apply(...app('one'), ...app('two'));
   for (const name of ['one', 'two']) await node.kubectl(['rollout', 'status', `deployment/${name}`, '--timeout=90s']);
 });
 
@@ -128,20 +108,8 @@ await t.test("a new cluster serves the class traefik, also to pods under Traefik
 await t.test('TLS with the certificate of the secret', async (t) => {
   const now = new Date();
   const authority = await createCa('test', now);
-  const pair = await issue(
-    authority,
-    { commonName: 'shop.example', names: ['shop.example'], usages: ['server'], days: 1 },
-    now,
-  );
-  const base64 = (text: string): string => Buffer.from(text).toString('base64');
-  await node.kubectl(['apply', '-f', '-'], {
-    input: `apiVersion: v1
-kind: Secret
-type: kubernetes.io/tls
-metadata: { name: shop }
-data: { tls.crt: ${base64(pair.cert)}, tls.key: ${base64(pair.key)} }
-`,
-  });
+  const subject = { commonName: 'shop.example', names: ['shop.example'], usages: ['server'], days: 1 } as const;
+  await node.apply(tlsSecret('shop', await issue(authority, subject, now)));
   await namespace.exec(['tee', join(node.directory, 'ca.crt')], { input: authority.cert });
   const secure = (...args: string[]): Promise<string> =>
     curl('--cacert', join(node.directory, 'ca.crt'), '--resolve', `shop.example:443:${namespace.address}`, ...args);
@@ -212,23 +180,15 @@ await t.test('metrics and health are at a local port', async (t) => {
   t.match(await curl('http://127.0.0.1:10254/healthz'), /200$/);
 });
 
-const service = (name: string, address = ''): string => `
-apiVersion: v1
-kind: Service
-metadata: { name: ${name} }
-spec:
-  type: LoadBalancer
-  selector: { app: one }
-  ports: [{ port: 80, targetPort: http }]
-  ${address === '' ? '' : `loadBalancerIP: ${address}`}
----`;
+const balancer = (name: string, loadBalancerIP?: string) =>
+  service(name, { type: 'LoadBalancer', selector: { app: 'one' }, ports, loadBalancerIP });
 const external = (name: string): Promise<string> =>
   node.kubectl(['get', 'service', name, '-o', 'jsonpath={.status.loadBalancer.ingress[*].ip}']);
 
 await t.test('LoadBalancer Services get addresses of the pool, and the node answers for them', async (t) => {
-  await node.apply(service('wish', '10.77.255.11'));
+  await node.apply(balancer('wish', '10.77.255.11'));
   await eventually('the address wished for', async () => (await external('wish')) === '10.77.255.11');
-  await node.apply(service('any'));
+  await node.apply(balancer('any'));
   await eventually('the other address', async () => (await external('any')) === '10.77.255.10');
   for (const address of ['10.77.255.10', '10.77.255.11']) {
     await eventually(`${address} on the link`, async () =>
@@ -244,7 +204,7 @@ await t.test('LoadBalancer Services get addresses of the pool, and the node answ
 });
 
 await t.test('the pool is finite, and what is given back is given away', async (t) => {
-  await node.apply(service('late'));
+  await node.apply(balancer('late'));
   await eventually('the event', async () =>
     /Warning +SyncLoadBalancerFailed .*no address of the pool is free/.test(
       await node.kubectl(['describe', 'service', 'late']),

@@ -11,7 +11,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
+import { nginxPrefix } from '../../../daemon/apimachinery/ingress-class.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
+import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
 import { startGateway } from '../../../daemon/gateway/gateway.ts';
 import { startGatewayStatus } from '../../../daemon/gateway/gateway-status.ts';
 import { stopHaproxy } from '../../../daemon/haproxy/haproxy.ts';
@@ -21,8 +23,10 @@ import { type IngressStatusOptions, startIngressStatus } from '../../../daemon/i
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { processesWith } from '../../../daemon/lib/processes.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { startLoadBalancerController } from '../../../daemon/loadbalancer/load-balancer-controller.ts';
 import { serviceAccount } from '../../../daemon/node/identities.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { gatewayCrds, resourceOf } from './gateway-crds.ts';
 
 /** All of 10.9.0.0/24 is local. */
 export const nodeAddress = '10.9.0.1';
@@ -78,21 +82,35 @@ export async function ask(url: string, { body, tls, ...options }: Request = {}) 
   };
 }
 
+/** The name of the upstream that answers, or else the status code. */
+export const by = async (url: string, options?: Request) => (await ask(url, options)).by;
+
+export const backendOf = (name: string, number = 80) => ({ service: { name, port: { number } } });
+
+/** An Ingress's rule with one path. `url` is a host and that path. */
+export function ruleOf(url: string, service: string, { pathType = 'Prefix', port = 80 } = {}) {
+  const [host, path = '/'] = url.split(/(?=\/)(.*)/);
+  return { host, http: { paths: [{ path, pathType, backend: backendOf(service, port) }] } };
+}
+
+/** Annotations with their values as text. A name without a prefix is one of ingress-nginx. */
+export const nginxAnnotations = (values: Record<string, unknown>) =>
+  Object.fromEntries(
+    Object.entries(values).map(([name, value]) => [name.includes('/') ? name : nginxPrefix + name, `${value ?? ''}`]),
+  );
+
 export type Handler = (request: http.IncomingMessage, response: http.ServerResponse) => unknown;
 
 export const echo =
-  (by: string): Handler =>
+  (name: string): Handler =>
   async (request, response) => {
     const { method, url, headers, httpVersion: version } = request;
     const body = await text(request).catch(() => undefined);
     if (body === undefined || url?.endsWith('/never')) return;
-    response.setHeader('x-upstream', by);
-    response.end(
-      JSON.stringify({ by, method, url, headers, version, length: body.length, at: request.socket.localAddress }),
-    );
+    response.setHeader('x-upstream', name);
+    const at = request.socket.localAddress;
+    response.end(JSON.stringify({ by: name, method, url, headers, version, length: body.length, at }));
   };
-
-export const base64 = (value: string): string => Buffer.from(value).toString('base64');
 
 export async function startLab(t: { teardown(handler: () => Promise<void>): void }) {
   execFileSync('ip', ['address', 'add', `${nodeAddress}/24`, 'dev', 'lo']);
@@ -210,11 +228,42 @@ export async function startLab(t: { teardown(handler: () => Promise<void>): void
       return { port, upstream };
     },
 
+    mergePatch: (resource, key, patch: object) => admin.patch(resource, key, patch, { type: 'merge' }),
+
+    /** Of the class `balsa`, unless `spec` names another. */
+    ingress: (metadata: object, spec: object) =>
+      admin.create(resources.ingresses, {
+        metadata: { namespace: 'default', ...metadata },
+        spec: { ingressClassName: 'balsa', ...spec },
+      }),
+
+    externalName: (name: string, externalName: string, namespace = 'default') =>
+      admin.create(resources.services, { metadata: { namespace, name }, spec: { type: 'ExternalName', externalName } }),
+
+    /** A Secret with a certificate and its key is of the type for TLS. */
+    secret(name: string, stringData: Record<string, string>, namespace = 'default') {
+      const type = 'tls.key' in stringData ? 'kubernetes.io/tls' : 'Opaque';
+      return admin.create(resources.secrets, { metadata: { namespace, name }, type, stringData });
+    },
+
     /** The certificate's common name is the first of `names`. */
     async tlsSecret(namespace: string, name: string, ...names: string[]): Promise<void> {
       const { cert, key } = await pairFor(...names);
-      const data = { 'tls.crt': base64(cert), 'tls.key': base64(key) };
-      await admin.create(resources.secrets, { metadata: { namespace, name }, type: 'kubernetes.io/tls', data });
+      await lab.secret(name, { 'tls.crt': cert, 'tls.key': key }, namespace);
+    },
+
+    /** Resolves when the API serves every kind of Gateway API. */
+    async installGatewayApi(): Promise<void> {
+      for (const crd of gatewayCrds) await admin.create(resources.customresourcedefinitions, crd);
+      for (const { spec } of gatewayCrds) await until(spec.names.kind, () => admin.list(resourceOf(spec.names.kind)));
+    },
+
+    /** Gives out the pool's addresses until the test ends. */
+    async allocateFrom(t, pool: string[]) {
+      const informers = createSharedInformers(admin, logger);
+      const allocator = await startLoadBalancerController({ client: admin, informers, pool, logger });
+      t.teardown(() => Promise.all([allocator.stop(), informers.stop()]));
+      return informers;
     },
 
     /** Waits for a Warning event of an object, and returns its message. */

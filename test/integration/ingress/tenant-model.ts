@@ -1,5 +1,6 @@
 /** Generated Ingresses and HTTPRoutes that compete for one host, and a model of where its requests go. */
 import * as fc from 'fast-check';
+import { gatewayObject } from './gateway-crds.ts';
 
 /** Objects of one second are ordered by namespace and name, so they are created in this order. */
 export const tenants = ['t1', 't2', 't3'];
@@ -129,12 +130,7 @@ export function objectOf(
     };
     const backendRefs = Array(conditions || 1).fill({ name: 'app', port: 80, weight: 1_000_000 });
     const spec = { parentRefs: [{ name: 'own' }], hostnames: [host], rules: [{ matches: [match], backendRefs }] };
-    return {
-      apiVersion: 'gateway.networking.k8s.io/v1',
-      kind,
-      metadata: { namespace, name, annotations: shared },
-      spec,
-    };
+    return gatewayObject(kind, name, spec, { namespace, annotations: shared });
   }
   const nginx = 'nginx.ingress.kubernetes.io';
   const annotations = {

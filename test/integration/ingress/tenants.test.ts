@@ -3,11 +3,10 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import { gatewayControllerName } from '../../../daemon/apimachinery/gateway-api.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
-import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { isFullRun } from '../../harness/short-form.ts';
-import { gatewayCrds, resourceOf } from './gateway-crds.ts';
-import { ask, echo, startLab, until, upstreamAddress } from './lab.ts';
+import { gatewayObject, resourceOf } from './gateway-crds.ts';
+import { ask, backendOf, echo, nginxAnnotations, startLab, until, upstreamAddress } from './lab.ts';
 import {
   type Claim,
   contests,
@@ -33,19 +32,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const create = (object) => admin.create(resourceFor(object), object);
   const plain = (namespace: string, kind: Claim['kind'], name: string, host = name, path = '/') =>
     objectOf({ namespace, kind, type: 'Prefix', path, conditions: 0 }, name, host);
-  const gateway = (namespace: string, name: string, listener: object) => ({
-    apiVersion: 'gateway.networking.k8s.io/v1',
-    kind: 'Gateway',
-    metadata: { namespace, name },
-    spec: { gatewayClassName: 'balsa', listeners: [{ name: 'one', ...listener }] },
-  });
+  const gateway = (namespace: string, name: string, listener: object) => {
+    const listeners = [{ name: 'one', ...listener }];
+    return gatewayObject('Gateway', name, { gatewayClassName: 'balsa', listeners }, { namespace });
+  };
   const share = (object, namespaces: string) =>
-    admin.patch(
-      resourceFor(object),
-      object.metadata,
-      { metadata: { annotations: sharing(namespaces) } },
-      { type: 'merge' },
-    );
+    lab.mergePatch(resourceFor(object), object.metadata, { metadata: { annotations: sharing(namespaces) } });
   const statusOf = async (object) => (await admin.get(resourceFor(object), object.metadata)).status;
   const answersTo = async (...urls: string[]) =>
     (await Promise.all(urls.map((url) => ask(url)))).map(({ by }) => by).join();
@@ -62,41 +54,25 @@ if (inPrivateNetwork(t, import.meta.url)) {
     for (const name of names) await until(name, async () => (await ask(name)).by === 'other');
   };
 
-  for (const crd of gatewayCrds) await admin.create(resources.customresourcedefinitions, crd);
+  await lab.installGatewayApi();
   for (const name of tenants) await admin.create(resources.namespaces, { metadata: { name } });
   const ports: Record<string, number> = {};
   for (const namespace of [...tenants, 'other']) {
     ports[namespace] = (await lab.service('app', { namespace, handler: echo(namespace) })).port;
-    await eventually('the CRDs', () => create(gateway(namespace, 'own', { port: 80, protocol: 'HTTP' })));
+    await create(gateway(namespace, 'own', { port: 80, protocol: 'HTTP' }));
   }
-  await eventually('the CRDs', () => admin.list(resourceOf('HTTPRoute')));
   // It answers 503, and must get no request for a tenant's host.
-  await admin.create(resources.ingresses, {
-    metadata: { namespace: 'default', name: 'fallback' },
-    spec: { ingressClassName: 'balsa', defaultBackend: { service: { name: 'none', port: { number: 80 } } } },
-  });
+  await lab.ingress({ name: 'fallback' }, { defaultBackend: backendOf('none') });
   // As an earlier release leaves them: served, and not in the record of hosts.
   for (const [namespace, path] of Object.entries({ t1: '/', t2: '/a' })) {
     const ingress = await create(plain(namespace, 'Ingress', 'upgraded', 'upgraded', path));
     const status = { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } };
     await admin.update(resources.ingresses, { ...ingress, status }, { subresource: 'status' });
   }
-  await eventually('the CRDs', () =>
-    create({
-      apiVersion: 'gateway.networking.k8s.io/v1',
-      kind: 'GatewayClass',
-      metadata: { name: 'balsa' },
-      spec: { controllerName: gatewayControllerName },
-    }),
-  );
+  await create(gatewayObject('GatewayClass', 'balsa', { controllerName: gatewayControllerName }));
   const upgraded = await create(plain('t3', 'HTTPRoute', 'upgraded', 'upgraded', '/a/b'));
-  const parents = [
-    {
-      parentRef: { name: 'own' },
-      controllerName: gatewayControllerName,
-      conditions: [{ type: 'Accepted', status: 'True' }],
-    },
-  ];
+  const conditions = [{ type: 'Accepted', status: 'True' }];
+  const parents = [{ parentRef: { name: 'own' }, controllerName: gatewayControllerName, conditions }];
   await admin.update(resourceOf('HTTPRoute'), { ...upgraded, status: { parents } }, { subresource: 'status' });
   await lab.start({ settings: { traefikClass: true } });
 
@@ -187,15 +163,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
     for (const namespace of tenants) await lab.tlsSecret(namespace, 'tls', namespace, '*.shop.test', '*.blog.test');
     const tls = { certificateRefs: [{ name: 'tls' }] };
-    await create(
-      gateway('t1', 'tls', {
-        port: 443,
-        protocol: 'HTTPS',
-        hostname: '*.shop.test',
-        tls,
-        allowedRoutes: { namespaces: { from: 'All' } },
-      }),
-    );
+    const allowedRoutes = { namespaces: { from: 'All' } };
+    await create(gateway('t1', 'tls', { port: 443, protocol: 'HTTPS', hostname: '*.shop.test', tls, allowedRoutes }));
     await create(plain('t1', 'Ingress', 'aged'));
     await create(plain('t1', 'HTTPRoute', 'wild', '*.wild.test', '/a'));
     await create(attached(plain('t2', 'HTTPRoute', 'shop', 'a.shop.test', '/a')));
@@ -304,8 +273,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       ['stream', '/', { 'ssl-passthrough': 'true' }],
     ]) {
       const ingress = plain('t2', 'Ingress', name, 'shared', path);
-      for (const [key, value] of Object.entries(annotations))
-        ingress.metadata.annotations[`nginx.ingress.kubernetes.io/${key}`] = value;
+      Object.assign(ingress.metadata.annotations, nginxAnnotations(annotations));
       await create(ingress);
     }
     await applied();
@@ -326,10 +294,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       { subresource: 'status' },
     );
     for (const namespace of tenants) {
-      await admin.create(resources.services, {
-        metadata: { namespace, name: 'far' },
-        spec: { type: 'ExternalName', externalName: upstreamAddress },
-      });
+      await lab.externalName('far', upstreamAddress, namespace);
       const ingress = plain(namespace, 'Ingress', `far-${namespace}`);
       ingress.spec.rules[0].http.paths[0].backend.service = { name: 'far', port: { number: ports.t1 } };
       await create(ingress);
@@ -338,13 +303,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     guarded.metadata.annotations = { 'nginx.ingress.kubernetes.io/auth-url': `http://${upstreamAddress}:${ports.t1}/` };
     await create(guarded);
     const answer = (wanted: string) =>
-      until(
-        wanted,
-        async () =>
-          (await Promise.all(['far-t1', 'far-t2', 'far-t3', 'auth'].map((host) => ask(host))))
-            .map(({ by }) => by)
-            .join() === wanted,
-      );
+      until(wanted, async () => (await answersTo('far-t1', 'far-t2', 'far-t3', 'auth')) === wanted);
     await answer('t1,t1,t1,t3');
     const from = [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 't2' } } }];
     await admin.create(resources.networkpolicies, { metadata, spec: { podSelector: {}, ingress: [{ from }] } });

@@ -10,7 +10,7 @@ import { startServer } from '../../bench/common/processes.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { isFullRun } from '../../harness/short-form.ts';
-import { ask, nodeAddress, type Request, startLab, until } from './lab.ts';
+import { ask, backendOf, nodeAddress, type Request, ruleOf, startLab, until } from './lab.ts';
 
 const traefik = join(fetched.traefik(), 'bin/traefik');
 const hosts = 20 + 5 * Number(process.env['BALSA_TEST_ROUNDS'] ?? (isFullRun ? 40 : 1));
@@ -30,12 +30,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     annotations = {},
     { pathType = 'Prefix', service = 'a', port = 80, namespace = 'default', ...spec } = {},
   ): Promise<string> => {
-    const [host, path = '/'] = url.split(/(?=\/)(.*)/);
     const name = `ingress-${count++}`;
-    const paths = [{ path, pathType, backend: { service: { name: service, port: { number: port } } } }];
     await admin.create(resources.ingresses, {
       metadata: { namespace, name, annotations: { 'kubernetes.io/ingress.class': 'traefik', ...annotations } },
-      spec: { rules: [{ host, http: { paths } }], ...spec },
+      spec: { rules: [ruleOf(url, service, { pathType, port })], ...spec },
     });
     return name;
   };
@@ -62,12 +60,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const tlsService = async (name: string, port: object, annotations = {}, speaks = 'https'): Promise<void> => {
     await lab.service(name, { speaks });
     const key = { namespace: 'default', name };
-    await admin.patch(
-      resources.services,
-      key,
-      { metadata: { annotations }, spec: { ports: [port] } },
-      { type: 'merge' },
-    );
+    await lab.mergePatch(resources.services, key, { metadata: { annotations }, spec: { ports: [port] } });
     const named = [{ op: 'add', path: '/ports/0/name', value: port.name ?? '' }];
     await admin.patch(resources.endpointslices, key, named, { type: 'json' });
   };
@@ -113,7 +106,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       ],
       endpoints: [{ addresses: [nodeAddress], hints: { forNodes: [{ name: 'one' }] } }],
     });
-    await admin.patch(resources.services, proxyServiceKey, { spec: { type: 'NodePort' } }, { type: 'merge' });
+    await lab.mergePatch(resources.services, proxyServiceKey, { spec: { type: 'NodePort' } });
     await start({ traefikClass: true });
     t.equal(await until('the alias', alias), 'traefik');
     t.equal((await admin.get(resources.services, proxyServiceKey)).spec.type, 'NodePort', "the user's change stays");
@@ -137,16 +130,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
     for (const [index, [entrypoints, ...rules]] of sites.entries())
       for (const { path, pathType, service, pathmatcher, leftover } of rules) {
         const values = Object.entries({ entrypoints, tls: rules[0].tls, pathmatcher }).filter(([, value]) => value);
-        await create(
-          `site-${index}${path}`,
-          { ...router(Object.fromEntries(values)), ...leftover },
-          {
-            pathType,
-            service,
-            port: ['numbered', 'clear'].includes(service) ? 443 : 80,
-            namespace: service === 'c' ? 'other' : 'default',
-          },
-        );
+        const annotations = { ...router(Object.fromEntries(values)), ...leftover };
+        const port = ['numbered', 'clear'].includes(service) ? 443 : 80;
+        const namespace = service === 'c' ? 'other' : 'default';
+        await create(`site-${index}${path}`, annotations, { pathType, service, port, namespace });
       }
     await create('last');
     const flags = [
@@ -158,12 +145,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
       '--entrypoints.websecure.address=:8443',
       '--entrypoints.websecure.http.tls=true',
     ];
-    const real = await startServer(
-      'env',
-      [`KUBECONFIG=${lab.kubeconfig}`, traefik, ...flags],
-      lab.directory,
-      'traefik',
-    );
+    const command = [`KUBECONFIG=${lab.kubeconfig}`, traefik, ...flags];
+    const real = await startServer('env', command, lab.directory, 'traefik');
     t.teardown(() => real.stop());
     await applied();
     await until('Traefik', async () => (await ask('last', { port: 8000 }).catch(() => undefined))?.by === 'a');
@@ -204,11 +187,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await create('options', router({ 'tls.options': 'mtls@kubernetescrd' }));
     await create('typo', router({ entrypoint: 'websecure' }));
     const resolver = await create('resolver', router({ 'tls.certresolver': 'acme' }));
-    const ignored = await create(
-      'partial/app',
-      {},
-      { defaultBackend: { service: { name: 'b', port: { number: 80 } } } },
-    );
+    const ignored = await create('partial/app', {}, { defaultBackend: backendOf('b') });
     await create('/hostless', {}, { service: 'b' });
     await create('private', { 'balsa.io/share-hosts-with': 'nobody' });
     await create('own', { ...ofBalsa, ...router({ entrypoints: 'web' }) });

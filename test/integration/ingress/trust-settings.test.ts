@@ -11,6 +11,7 @@ import { openCheckpoint } from '../../../daemon/offline/checkpoint-client.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { joinFlags } from '../../harness/cluster.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import { tlsSecret } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(600_000);
@@ -50,15 +51,7 @@ await t.test('by default an agent has the keys, and a mirror pod in any namespac
   await agent.start();
 
   const subject = { commonName: 'shop.example', names: ['shop.example'], usages: ['server'], days: 1 } as const;
-  const { cert, key } = await issue(await createCa('test', new Date()), subject, new Date());
-  const stringData = { 'tls.crt': cert, 'tls.key': key };
-  await server.apply({
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: { name: 'shop' },
-    type: 'kubernetes.io/tls',
-    stringData,
-  });
+  await server.apply(tlsSecret('shop', await issue(await createCa('test', new Date()), subject, new Date())));
   await kubectl(`create service externalname outside --external-name=${server.namespace.address}`);
   await kubectl('create ingress shop --class=balsa --rule=shop.example/*=outside:81,tls=shop');
   await agentAnswers(503);

@@ -4,40 +4,31 @@ import { join } from 'node:path';
 import t from 'tap';
 import { publishChallenges } from '../../../daemon/acme/challenges.ts';
 import { ingressNodeLabel } from '../../../daemon/apimachinery/balsa/ingress-nodes.ts';
-import { type Gateway, type GatewayRoute, gatewayGroup } from '../../../daemon/apimachinery/gateway-api.ts';
+import type { Gateway, GatewayRoute } from '../../../daemon/apimachinery/gateway-api.ts';
 import { nginxPrefix, servingLabel } from '../../../daemon/apimachinery/ingress-class.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
-import { createSharedInformers } from '../../../daemon/client/shared-informers.ts';
-import { type GatewayKind, gatewayResource } from '../../../daemon/gateway/gateway-objects.ts';
+import { gatewayResource } from '../../../daemon/gateway/gateway-objects.ts';
 import { socketName } from '../../../daemon/haproxy/encoding.ts';
 import { type NodeReport, reportAnnotation } from '../../../daemon/haproxy/serving-nodes.ts';
-import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startLoadBalancerController } from '../../../daemon/loadbalancer/load-balancer-controller.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
-import { gatewayCrds, resourceOf } from './gateway-crds.ts';
-import { ask, nodeAddress, startLab, until, upstreamAddress } from './lab.ts';
+import { gatewayObject, resourceOf } from './gateway-crds.ts';
+import { ask, nodeAddress, ruleOf, startLab, until, upstreamAddress } from './lab.ts';
 
 if (inPrivateNetwork(t, import.meta.url)) {
   const lab = await startLab(t);
   const { admin } = lab;
   const namespace = 'default';
   const web = { namespace, name: 'web' };
-  const merge = { type: 'merge' } as const;
   const poolAddress = '10.9.0.100';
   const reaches = (by: string | number, url: string) =>
     until(`${url} at ${by}`, async () => (await ask(url)).by === by);
 
   function createIngress(name: string, service: string, annotations = {}, inNamespace = namespace) {
-    const backend = { service: { name: service, port: { number: service === 'outside' ? port : 80 } } };
-    const rules = [{ host: `${name}.test`, http: { paths: [{ path: '/', pathType: 'Prefix', backend }] } }];
-    const metadata = { namespace: inNamespace, name, annotations };
-    return admin.create(resources.ingresses, { metadata, spec: { ingressClassName: 'balsa', rules } });
+    const rules = [ruleOf(`${name}.test`, service, { port: service === 'outside' ? port : 80 })];
+    return lab.ingress({ namespace: inNamespace, name, annotations }, { rules });
   }
 
-  function create(kind: GatewayKind, name: string, spec: object) {
-    const object = { apiVersion: `${gatewayGroup}/v1`, kind, metadata: { namespace, name }, spec };
-    return admin.create(resourceOf(kind), object);
-  }
+  const create = (kind, name, spec) => admin.create(resourceOf(kind), gatewayObject(kind, name, spec));
 
   /** A Ready node without a real HAProxy, which claims to serve everything but `findings`. */
   function addNode(name: string, address: string, findings: Partial<NodeReport>) {
@@ -61,9 +52,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     });
 
   const { port } = await lab.service('web');
-  for (const crd of gatewayCrds) await admin.create(resources.customresourcedefinitions, crd);
-  for (const { spec } of gatewayCrds)
-    await until(spec.names.kind, () => admin.list(resourceOf(spec.names.kind as GatewayKind)));
+  await lab.installGatewayApi();
   const gatewaySpec = { gatewayClassName: 'balsa', listeners: [{ name: 'http', protocol: 'HTTP', port: 80 }] };
   await create('Gateway', 'web', gatewaySpec);
   await createIngress('web', 'web', { 'kubernetes.io/tls-acme': 'true' });
@@ -87,9 +76,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('--strict-namespaces closes the routes that lead out of their namespace', async (t) => {
-    const external = { type: 'ExternalName', externalName: upstreamAddress };
     for (const inNamespace of [namespace, 'kube-system'])
-      await admin.create(resources.services, { metadata: { namespace: inNamespace, name: 'outside' }, spec: external });
+      await lab.externalName('outside', upstreamAddress, inNamespace);
     const guard = (name: string, host: string) =>
       createIngress(name, 'web', { [`${nginxPrefix}auth-url`]: `http://${host}/` });
     await createIngress('external', 'outside');
@@ -114,18 +102,16 @@ if (inPrivateNetwork(t, import.meta.url)) {
     for (const host of ['own.test', 'login.test']) await reaches(401, host);
     t.equal((await ask('own.test', { headers: { cookie: 'a=b' } })).by, 'web');
 
-    await admin.patch(resources.services, { namespace, name: 'login' }, { spec: external }, merge);
+    const spec = { type: 'ExternalName', externalName: upstreamAddress };
+    await lab.mergePatch(resources.services, { namespace, name: 'login' }, { spec });
     for (const host of ['own.test', 'login.test']) await reaches(403, host);
   });
 
   await t.test('addresses, conditions and ACME follow the labelled nodes', async (t) => {
     const label = (value: string | null) =>
-      admin.patch(resources.nodes, { name: 'one' }, { metadata: { labels: { [ingressNodeLabel]: value } } }, merge);
+      lab.mergePatch(resources.nodes, { name: 'one' }, { metadata: { labels: { [ingressNodeLabel]: value } } });
     const pool = [`${poolAddress}/32`];
-    const logger = createLogger('pool', 'error');
-    const informers = createSharedInformers(admin, logger);
-    const allocator = await startLoadBalancerController({ client: admin, informers, pool, logger });
-    t.teardown(() => Promise.all([allocator.stop(), informers.stop()]));
+    const informers = await lab.allocateFrom(t, pool);
     await informers.start();
     // The slices of the proxy's Service and of the pool's address are the only ones that name nodes.
     const nodesInSlices = async () => {
