@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { unlessNotFound } from '../../../daemon/apimachinery/api-error.ts';
 import { type HelmChartSpec, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
-import { configmaps, secrets, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
+import { configmaps, rolebindings, secrets, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
 import { HelmController } from '../../../daemon/helm/helm-controller.ts';
 import { helmOnHost } from '../../../daemon/helm/helm-process.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
@@ -89,6 +89,17 @@ export async function startHelmLab(t, settleMs = 0, server: InProcessOptions['se
     rendered: (name: string, namespace = 'default') => unlessNotFound(client.get(configmaps, key(name, namespace))),
     values: async (name: string, namespace = 'default') =>
       JSON.parse((await lab.rendered(name, namespace)).data.values),
+    revisions: async (name: string) => (await client.list(secrets, { labelSelector: `name=${name}` })).items.length,
+    mergePatch: (resource, key, patch: object, as = client) => as.patch(resource, key, patch, { type: 'merge' }),
+    /** Returns a client of a user who has all rights in the namespace `default`. */
+    async namespaceAdmin(name: string) {
+      const apiGroup = 'rbac.authorization.k8s.io';
+      const roleRef = { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' };
+      await client.create(rolebindings, { metadata: key(name), roleRef, subjects: [{ apiGroup, kind: 'User', name }] });
+      const user = cluster.api.clientFor({ name, groups: ['system:authenticated'] });
+      await eventually('the binding', () => user.list(secrets, { namespace: 'default' }));
+      return user;
+    },
     secret: (name: string, stringData: object) => client.create(secrets, { metadata: key(name), stringData }),
     helm: async (...args: string[]) =>
       (await runProgram(helmProgram, args, { env: { HOME: cluster.directory, KUBECONFIG: cluster.kubeconfig } }))

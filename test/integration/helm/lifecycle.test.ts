@@ -13,7 +13,6 @@ import {
   customresourcedefinitions,
   namespaces,
   pods,
-  rolebindings,
   secrets,
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
@@ -22,7 +21,7 @@ import { key, startHelmLab } from './lab.ts';
 
 t.setTimeout(300_000);
 const lab = await startHelmLab(t);
-const { client, deploy, outcome, rendered } = lab;
+const { client, deploy, outcome, rendered, revisions } = lab;
 const chartContent = demoChart().toString('base64');
 const archive = join(helmDirectory, 'demo.tgz');
 writeFileSync(archive, chartContent, 'base64');
@@ -34,7 +33,6 @@ async function finishHook(name) {
   await hookStarts(name);
   await client.patch(pods, key(name), { status: { phase: 'Succeeded' } }, { type: 'merge', subresource: 'status' });
 }
-const revisions = async (name) => (await client.list(secrets, { labelSelector: `name=${name}` })).items.length;
 
 for (const driver of ['secret', 'configmap'])
   await t.test(`the next leader finishes an interrupted install and upgrade in place: ${driver}`, async (t) => {
@@ -111,11 +109,11 @@ await t.test('takeOwnership and forceConflicts', async (t) => {
     await deploy('taken', { chartContent, takeOwnership: true, serverSide: 'true', forceConflicts: true }),
     /^Deployed/,
   );
-  await client.patch(configmaps, key('taken'), { data: { version: 'edited' } }, { type: 'merge' });
+  await lab.mergePatch(configmaps, key('taken'), { data: { version: 'edited' } });
   t.match(await deploy('taken', { chartContent }), /conflict.*spec.forceConflicts/);
 });
 
-const tenant = lab.cluster.api.clientFor({ name: 'tenant', groups: ['system:authenticated'] });
+const tenant = await lab.namespaceAdmin('tenant');
 const createAsTenant = (resource, name, annotations = {}) =>
   tenant.create(resource, {
     apiVersion: 'helm.cattle.io/v1',
@@ -124,17 +122,10 @@ const createAsTenant = (resource, name, annotations = {}) =>
   });
 
 await t.test('all rights in one namespace are not enough', async (t) => {
-  const apiGroup = 'rbac.authorization.k8s.io';
-  await client.create(rolebindings, {
-    metadata: key('tenant'),
-    roleRef: { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' },
-    subjects: [{ apiGroup, kind: 'User', name: 'tenant' }],
-  });
-  await eventually('the binding', () => tenant.get(helmcharts, key('web')));
   for (const resource of [helmcharts, helmchartconfigs]) {
     await t.rejects(createAsTenant(resource, 'new'), /only a cluster-admin/);
     await t.rejects(
-      tenant.patch(resource, key('web'), { spec: { valuesContent: 'a: b' } }, { type: 'merge' }),
+      lab.mergePatch(resource, key('web'), { spec: { valuesContent: 'a: b' } }, tenant),
       /only a cluster-admin/,
     );
   }
@@ -168,13 +159,11 @@ await t.test('only the deletion of the HelmChart itself uninstalls', async (t) =
   t.equal(await revisions('web'), 3);
 });
 
+const managedBy = (controller) => ({ annotations: { [managedByAnnotation]: controller } });
+
 await t.test("a HelmChart that was saved from k3s is Balsa's, also when it is applied again", async (t) => {
   for (const a of [1, 2]) {
-    await lab.apply(
-      'saved',
-      { chartContent, set: { a } },
-      { annotations: { [managedByAnnotation]: 'helm-controller' } },
-    );
+    await lab.apply('saved', { chartContent, set: { a } }, managedBy('helm-controller'));
     t.match(await outcome('saved'), /^Deployed/);
     t.same(await lab.values('saved'), { a });
   }
@@ -182,18 +171,9 @@ await t.test("a HelmChart that was saved from k3s is Balsa's, also when it is ap
 });
 
 await t.test('another helm-controller is left alone', async (t) => {
-  await lab.apply('claimed', { chartContent }, { annotations: { [managedByAnnotation]: 'other' } });
-  const claimed = await lab.apply(
-    'claimed',
-    { chartContent },
-    { annotations: { [managedByAnnotation]: 'helm-controller' } },
-  );
-  await client.patch(
-    customresourcedefinitions,
-    { name: crdNameOf(helmcharts) },
-    { metadata: { annotations: null } },
-    { type: 'merge' },
-  );
+  await lab.apply('claimed', { chartContent }, managedBy('other'));
+  const claimed = await lab.apply('claimed', { chartContent }, managedBy('helm-controller'));
+  await lab.mergePatch(customresourcedefinitions, { name: crdNameOf(helmcharts) }, { metadata: { annotations: null } });
   await lab.restart();
   const unclaimed = await createAsTenant(helmcharts, 'unclaimed');
   await t.rejects(createAsTenant(helmcharts, 'ours', { [managedByAnnotation]: 'balsa' }), /only a cluster-admin/);
@@ -202,11 +182,8 @@ await t.test('another helm-controller is left alone', async (t) => {
   for (const chart of [claimed, unclaimed]) t.same(await client.get(helmcharts, chart.metadata), chart);
   t.match(lab.controller.statuses(), [{ message: /left to helm-controller/ }, { message: /brought the CRD/ }]);
 
-  const metadata = {
-    annotations: { [managedByAnnotation]: 'balsa' },
-    finalizers: ['wrangler.cattle.io/on-helm-chart-remove'],
-  };
-  await client.patch(helmcharts, key('claimed'), { metadata }, { type: 'merge' });
+  const metadata = { ...managedBy('balsa'), finalizers: ['wrangler.cattle.io/on-helm-chart-remove'] };
+  await lab.mergePatch(helmcharts, key('claimed'), { metadata });
   await outcome('claimed', /^Deployed/);
   await lab.remove('claimed');
   t.notOk(await rendered('claimed'), 'one from k3s can be deleted once it is handed over');

@@ -18,14 +18,8 @@ const archive = join(helmDirectory, 'demo.tgz');
 writeFileSync(archive, chartContent, 'base64');
 
 const apiGroup = 'rbac.authorization.k8s.io';
-await client.create(r.rolebindings, {
-  metadata: key('ann'),
-  roleRef: { apiGroup, kind: 'ClusterRole', name: 'cluster-admin' },
-  subjects: [{ apiGroup, kind: 'User', name: 'ann' }],
-});
-const ann = lab.cluster.api.clientFor({ name: 'ann', groups: ['system:authenticated'] });
+const ann = await lab.namespaceAdmin('ann');
 const helmAsAnn = (...args: string[]) => lab.helm('--kube-as-user=ann', ...args);
-await eventually('the binding', () => ann.list(r.secrets, { namespace: 'default' }));
 
 const elsewhere = 'kube-system';
 await client.create(r.configmaps, { metadata: key('marker', elsewhere) });
@@ -63,12 +57,7 @@ const gone = (name) =>
 /** Does what the command at the end of a refusal does. */
 function approve(message, as = client) {
   const [, resourceVersion, name, label] = /label --resource-version=(\d+) secret (\S+) (\S+)-$/.exec(message);
-  return as.patch(
-    r.secrets,
-    key(name),
-    { metadata: { resourceVersion, labels: { [label]: null } } },
-    { type: 'merge' },
-  );
+  return lab.mergePatch(r.secrets, key(name), { metadata: { resourceVersion, labels: { [label]: null } } }, as);
 }
 
 for (const [driver, revision] of [
@@ -129,7 +118,7 @@ await t.test('deleting the latest record starts no upgrade from an older one', a
 await t.test("the user's values wait for an approval, and an operator's do not", async (t) => {
   await lab.secret('values', { all: 'by: admin' });
   await lab.deploy('fed', { chartContent, valuesSecrets: [{ name: 'values', keys: ['all'] }] });
-  const write = (as, by) => as.patch(r.secrets, key('values'), { stringData: { all: `by: ${by}` } }, { type: 'merge' });
+  const write = (as, by) => lab.mergePatch(r.secrets, key('values'), { stringData: { all: `by: ${by}` } }, as);
   await write(ann, 'ann');
   const refusal = await settle('fed', /^UntrustedInput: .*valuesSecrets\[0\]/);
   t.same(await lab.values('fed'), { by: 'admin' });
@@ -155,7 +144,7 @@ await t.test('the user cannot have a HelmChart uninstalled', async (t) => {
   await t.rejects(ann.delete(helmcharts, key('fed')), /only a cluster-admin/);
   const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'gone', uid: 'gone' }];
   await t.rejects(
-    ann.patch(helmcharts, key('fed'), { metadata: { ownerReferences } }, { type: 'merge' }),
+    lab.mergePatch(helmcharts, key('fed'), { metadata: { ownerReferences } }, ann),
     /only a cluster-admin/,
   );
 });

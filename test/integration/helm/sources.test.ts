@@ -142,7 +142,7 @@ await t.test("values override each other in k3s's order, and go when they are re
     f: { on: true, count: 3, text: '3' },
     'g.h': ['$(i) j'],
   });
-  await client.patch(secrets, key('values'), { stringData: { 'values.yaml': 'c: changed' } }, { type: 'merge' });
+  await lab.mergePatch(secrets, key('values'), { stringData: { 'values.yaml': 'c: changed' } });
   await eventually("the Secret's change", async () => {
     lab.clock.advance(10_000);
     return (await lab.values('values')).c === 'changed';

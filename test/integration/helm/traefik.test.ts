@@ -217,7 +217,7 @@ await t.test('the way back loses no guard and no data', async (t) => {
   await t.rejects(createIngress('later', allowList), /guards nothing/);
   const claim = await client.get(r.persistentvolumeclaims, traefikKey);
   await configure({ unkept: false });
-  await client.patch(routes, key('admin'), { spec: { routes: [{ match: 'Host(`other.test`)' }] } }, { type: 'merge' });
+  await lab.mergePatch(routes, key('admin'), { spec: { routes: [{ match: 'Host(`other.test`)' }] } });
   await until('our class', async () => (await controllerOfOurClass()) === controllerName);
   t.notOk(await chart());
   t.notOk(await unlessNotFound(client.get(r.deployments, traefikKey)));

@@ -9,28 +9,23 @@ import {
 } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import * as r from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { object } from '../balsactl/why/manifests.ts';
 import { demoChart } from './charts.ts';
 import { key, startHelmLab } from './lab.ts';
 
 t.setTimeout(300_000);
 const settleMs = 2000;
 const lab = await startHelmLab(t, settleMs);
-const { client, clock, outcome } = lab;
+const { client, clock, outcome, revisions } = lab;
 
 const objects = '{{- range .Values.objects }}\n---\n{{ toYaml . }}\n{{- end }}';
 const chartContent = demoChart('1.0.0', { 'templates/objects.yaml': objects }).toString('base64');
 const claimSpec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
-const claim = (name, metadata = {}) => ({
-  apiVersion: 'v1',
-  kind: 'PersistentVolumeClaim',
-  metadata: { name, ...metadata },
-  spec: claimSpec,
-});
+const claim = (name, metadata = {}) => object('v1', 'PersistentVolumeClaim', name, { spec: claimSpec }, metadata);
 const isLive = async (name, namespace = 'default') =>
   (await client.list(r.persistentvolumeclaims, { namespace })).items.some(
     ({ metadata }) => metadata.name === name && !metadata.deletionTimestamp,
   );
-const revisions = async (name) => (await client.list(r.secrets, { labelSelector: `name=${name}` })).items.length;
 
 /** Lets time pass until the chart's status matches. */
 async function settle(name, pattern = undefined, namespace = 'default') {
@@ -46,7 +41,7 @@ function follow(message) {
   const [, namespace, name, annotation, value] =
     /kubectl -n (\S+) annotate --overwrite helmchart (\S+) (\S+)=(\S+)$/.exec(message);
   const patch = { metadata: { annotations: { [annotation]: value } } };
-  return client.patch(helmcharts, key(name, namespace), patch, { type: 'merge' });
+  return lab.mergePatch(helmcharts, key(name, namespace), patch);
 }
 
 await t.test('a value that moves into the HelmChartConfig upgrades nothing', async (t) => {
@@ -85,11 +80,11 @@ await t.test('an upgrade that would delete a claim stops, until the user names t
   await settle('db', /^Deployed/);
   t.notOk(await isLive('db'));
 
-  await client.patch(r.persistentvolumeclaims, key('db'), { metadata: { finalizers: null } }, { type: 'merge' });
+  await lab.mergePatch(r.persistentvolumeclaims, key('db'), { metadata: { finalizers: null } });
   await deploy('db', { objects: [claim('db')] });
   t.match(await deploy('db', {}), /^UpgradeBlocked/, 'the order does not cover a later claim of that name');
   const keep = { metadata: { annotations: { 'helm.sh/resource-policy': 'keep' } } };
-  await client.patch(r.persistentvolumeclaims, key('db'), keep, { type: 'merge' });
+  await lab.mergePatch(r.persistentvolumeclaims, key('db'), keep);
   await settle('db', /^Deployed/);
   t.ok(await isLive('db'), "helm's own keep is no removal");
 });
@@ -169,12 +164,7 @@ await t.test(
     t.match(message, /would delete the PersistentVolumeClaim default\/deep\. /);
     t.ok(await lab.rendered('top'));
     const [, annotation, uids] = /annotate the HelmChart with (\S+)=([\w,-]+)/.exec(message);
-    await client.patch(
-      helmcharts,
-      key('late'),
-      { metadata: { annotations: { [annotation]: uids } } },
-      { type: 'merge' },
-    );
+    await lab.mergePatch(helmcharts, key('late'), { metadata: { annotations: { [annotation]: uids } } });
     await settle('late', /^Deployed/);
     t.notOk(await lab.rendered('top'));
   },
