@@ -1,15 +1,14 @@
-import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { configFromArguments } from '../../../daemon/config/config.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
-import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { openPki } from '../../../daemon/pki/live-pki.ts';
 import { loadOrCreatePki, type Pki, readPair } from '../../../daemon/pki/pki.ts';
 import { redateCertificates } from '../../../daemon/pki/testing/dates.ts';
 import { isValidAt } from '../../../daemon/transport/tls/bundle.ts';
+import { mountTmpfs } from '../../harness/tmpfs.ts';
 
 const dayMs = 86_400_000;
 const pairsOf = ({ cas, leaves }: Pki) => Object.entries({ ...cas, ...leaves });
@@ -17,11 +16,7 @@ const certificatesIn = (pki: Pki) => Object.fromEntries(pairsOf(pki).map(([name,
 
 /** Starts with certificates that were issued so many days ago, on a disk that is full. */
 async function startOnFullDisk(t: Test, ageDays: number) {
-  const disk = temporaryDirectory(t);
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=512k', 'tmpfs', disk]);
-  t.teardown(() => {
-    execFileSync('umount', [disk]);
-  });
+  const disk = mountTmpfs(t, 'size=512k');
   const config = configFromArguments(['--data-dir', disk, '--node-ip', '10.9.8.1', '--certificate-lifetime', '8760h']);
   const names = Object.keys(certificatesIn(await loadOrCreatePki(config)));
   await redateCertificates(join(disk, 'pki'), new Date(Date.now() - ageDays * dayMs));

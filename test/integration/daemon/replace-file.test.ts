@@ -1,16 +1,11 @@
-import { execFileSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { isDiskFull, replaceFile } from '../../../daemon/lib/replace-file.ts';
-import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
+import { mountTmpfs } from '../../harness/tmpfs.ts';
 
 t.test('on a full disk a file keeps its content, and writing the same content succeeds', async (t) => {
-  const disk = temporaryDirectory(t);
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', disk]);
-  t.teardown(() => {
-    execFileSync('umount', [disk]);
-  });
+  const disk = mountTmpfs(t, 'size=64k');
   const file = join(disk, 'config');
   t.equal(replaceFile(file, 'old', 0o600), true);
   chmodSync(file, 0o644);

@@ -17,6 +17,9 @@ t.teardown(() => {
   for (const client of clients) client.close();
 });
 
+const attempt = (call: PromiseLike<unknown>) =>
+  Promise.resolve(call).catch((error: Error) => `${error.name}: ${error.message}`);
+
 const scenarios: Record<string, (client: Etcd3) => Promise<unknown>> = {
   'keys of all kinds': async (client) => {
     await client.put('text').value('v');
@@ -135,11 +138,6 @@ const scenarios: Record<string, (client: Etcd3) => Promise<unknown>> = {
     const as = (username: string, password: string) =>
       new Etcd3({ hosts: `http://${hosts.get(client)}`, auth: { username, password } });
     const [ann, wrong, admin] = [as('ann', 'secret'), as('ann', 'wrong'), as('root', 'root')];
-    const attempt = (call: PromiseLike<unknown>) =>
-      Promise.resolve(call).then(
-        (value) => value,
-        (error: Error) => `${error.name}: ${error.message}`,
-      );
     const said = [
       await attempt(ann.get('text').string()),
       await attempt(ann.get('other').string()),
@@ -161,12 +159,7 @@ const scenarios: Record<string, (client: Etcd3) => Promise<unknown>> = {
         client.put('').value('x'),
         client.put('text').value('x').lease(99),
         client.auth.authEnable(),
-      ].map((call) =>
-        Promise.resolve(call).then(
-          (value) => value,
-          (error: Error) => `${error.name}: ${error.message}`,
-        ),
-      ),
+      ].map(attempt),
     ),
 };
 

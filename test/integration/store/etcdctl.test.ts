@@ -7,9 +7,10 @@ import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import { restoreStore } from '../../../daemon/store/snapshot/restore.ts';
 import { snapshotStatus } from '../../../daemon/store/snapshot/snapshot-file.ts';
 import { runCommand } from '../../harness/commands.ts';
-import { freePorts, startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
+import { startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { startBesideEtcd } from './beside-etcd.ts';
+import { freePlaces, startBalsaCluster } from './members.ts';
 
 // Debian's etcdctl 3.4 with the same commands against Balsa's store and against Debian's etcd: it must say the same.
 
@@ -491,39 +492,17 @@ t.test('snapshots go both ways', async (t) => {
 
 /** The places of three members and of one that could join them, with names for all that differs between the sides. */
 async function placesOfThree() {
-  const ports = await freePorts(7);
-  const address = (index: number) => `127.0.0.1:${ports[index]}`;
-  const places = [0, 1, 2].map((index) => ({ name: `m${index}`, endpoint: address(index), peer: address(index + 3) }));
-  const names = places.flatMap(
-    ({ name, endpoint, peer }) =>
-      [
-        [`${name}_client`, endpoint],
-        [`${name}_peer`, peer],
-      ] as const,
-  );
+  const places = await freePlaces(4);
+  const joining = places.pop()!;
+  const names = new Map([['joining', joining.peer]]);
+  for (const { name, endpoint, peer } of places) names.set(`${name}_client`, endpoint).set(`${name}_peer`, peer);
   const endpoint = places.map((place) => place.endpoint).join();
-  return {
-    places,
-    side: { endpoint, names: new Map([...names, ['joining', address(6)]]), several: true } satisfies Side,
-  };
+  return { places, side: { endpoint, names, several: true } satisfies Side };
 }
 
 t.test('members of a cluster of three', async (t) => {
   const [own, other] = [await placesOfThree(), await placesOfThree()];
-  const initialMembers = own.places.map(({ name, peer }) => ({ name, peerUrls: [`http://${peer}`] }));
-  const listen = (address: string) => ({ host: '127.0.0.1', port: Number(address.split(':')[1]) });
-  const start = ({ name, endpoint, peer }: (typeof own.places)[number]) =>
-    startEmbeddedStore({
-      dataDir: join(directory, name),
-      nodeName: name,
-      clusterToken: 'three',
-      initialMembers,
-      clientListen: listen(endpoint),
-      peerListen: listen(peer),
-      autoCompaction: 0,
-      logger: createLogger('test', 'error'),
-    });
-  const running = await Promise.all([Promise.all(own.places.map(start)), startDebianCluster(other.places)]);
+  const running = await Promise.all([startBalsaCluster(directory, own.places), startDebianCluster(other.places)]);
   t.teardown(() => Promise.all(running.flat().map((member) => member.stop())));
   await same(
     t,

@@ -4,8 +4,9 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { listenOnLoopback } from '../../../daemon/lib/testing/listen.ts';
 import { ExternalStore } from '../../../daemon/store/external/external.ts';
 import { storeContract } from '../../../daemon/store/testing/store-contract.ts';
-import { freePorts, startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
+import { startDebianCluster, startDebianEtcd } from '../../harness/debian-etcd.ts';
 import { eventually } from '../../harness/test-node.ts';
+import { freePlaces } from './members.ts';
 
 // One suite, every store: here Debian's etcd 3.4, a fresh one for each test.
 
@@ -24,12 +25,7 @@ await storeContract(t, async () => {
 });
 
 t.test('watches do not stay with a member that has lost its leader', async (t) => {
-  const ports = await freePorts(4);
-  const places = [0, 2].map((at) => ({
-    name: `m${at}`,
-    endpoint: `127.0.0.1:${ports[at]}`,
-    peer: `127.0.0.1:${ports[at + 1]}`,
-  }));
+  const places = await freePlaces(2);
   const [[cutOff, other], healthy] = await Promise.all([startDebianCluster(places), startDebianEtcd()]);
   await other!.stop();
   await eventually('the loss', async () => !(await fetch(`http://${cutOff!.endpoint}/health`)).ok);

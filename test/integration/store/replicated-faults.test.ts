@@ -1,11 +1,11 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { type Namespace, Switch } from '../../harness/namespace.ts';
 import { sampleInCi } from '../../harness/short-form.ts';
+import { mountTmpfs } from '../../harness/tmpfs.ts';
 import { findNonLinearizable } from '../../rigs/simulation/linearizability.ts';
 import type { Progress, Report } from './store-clients.ts';
 import { flipBit, inFirstBlock, largest, middleOfRecords, recover, tables } from './store-files.ts';
@@ -16,18 +16,12 @@ import type { Joining } from './store-member.ts';
 
 t.setTimeout(900_000);
 const program = (name: string) => join(import.meta.dirname, `${name}.ts`);
-const directory = mkdtempSync(join(tmpdir(), 'balsa-faults-'));
 const network = new Switch(`faults${process.pid}`, '10.98.0');
 const hosts = ['a', 'b', 'c'].map((name) => network.plug(`faults${process.pid}${name}`));
 const clientHost = network.plug(`faults${process.pid}x`);
 const addresses = hosts.map((host) => host.address).join();
 /** Each member has a small disk of its own. */
-const disks = hosts.map(({ name }) => {
-  const disk = join(directory, name);
-  mkdirSync(disk);
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', disk]);
-  return disk;
-});
+const disks = hosts.map(() => mountTmpfs(t, 'size=128m'));
 
 function start(host: Namespace, name: string, args: readonly string[], channel: 'ignore' | 'ipc'): ChildProcess {
   const [command, rest] = host.enter([process.execPath, ...process.execArgv, program(name), ...args]);
@@ -37,12 +31,8 @@ function start(host: Namespace, name: string, args: readonly string[], channel: 
 const lastWords = hosts.map(() => '');
 function startMember(member: number, joining?: Joining): ChildProcess {
   const args = [join(disks[member]!, 'store'), hosts[member]!.address, addresses];
-  const child = start(
-    hosts[member]!,
-    'store-member',
-    joining === undefined ? args : [...args, JSON.stringify(joining)],
-    'ignore',
-  );
+  if (joining !== undefined) args.push(JSON.stringify(joining));
+  const child = start(hosts[member]!, 'store-member', args, 'ignore');
   let said = '';
   child.stderr!.on('data', (words: Buffer) => {
     said += words;
@@ -57,8 +47,6 @@ clients.stderr!.pipe(process.stderr);
 t.teardown(() => {
   for (const host of [...hosts, clientHost]) host.destroy();
   network.destroy();
-  for (const disk of disks) execFileSync('umount', ['--lazy', disk]);
-  rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
 });
 
 let progress: Progress = { type: 'progress', answered: 0, leader: undefined, healthy: [], watchedTo: [] };
@@ -91,15 +79,11 @@ async function moreAnswers(count: number): Promise<void> {
 function deafen(member: number, others: readonly number[]): void {
   const sources = others.map((other) => hosts[other]!.address).join(', ');
   const rules = `table ip partition { chain input { type filter hook input priority 0; ip saddr { ${sources} } drop; }; }`;
-  const [command, args] = hosts[member]!.enter(['nft', rules]);
-  execFileSync(command, args);
+  execFileSync(...hosts[member]!.enter(['nft', rules]));
 }
 
 function heal(): void {
-  for (const host of hosts) {
-    const [command, args] = host.enter(['nft', 'flush', 'ruleset']);
-    execFileSync(command, args);
-  }
+  for (const host of hosts) execFileSync(...host.enter(['nft', 'flush', 'ruleset']));
 }
 
 async function kill(member: number): Promise<void> {
@@ -233,11 +217,7 @@ const faults: Record<string, (leader: number, others: readonly [number, number])
     await moreAnswers(200);
   },
   'nobody reaches anybody': async () => {
-    for (const member of [0, 1, 2])
-      deafen(
-        member,
-        [0, 1, 2].filter((other) => other !== member),
-      );
+    for (const member of [0, 1, 2]) deafen(member, [0, 1, 2].toSpliced(member, 1));
     await until(() => progress.healthy.length === 0);
   },
   'the leader is stopped, and goes on after another was elected': async (leader, others) => {
@@ -322,14 +302,6 @@ t.test('whatever happens to some members, clients see one consistent store', asy
   t.equal(new Set(watched[0]).size, watched[0]!.length, `${watched[0]!.length} events, none twice`);
   for (const events of watched.slice(1)) t.same(events, watched[0], 'watches through each member tell the same');
   const hashes = await etcdctl([0, 1, 2], ['endpoint', 'hashkv', `--rev=${revision}`]);
-  t.equal(
-    new Set(
-      hashes
-        .trim()
-        .split('\n')
-        .map((line) => line.split(', ')[1]),
-    ).size,
-    1,
-    'all members hold the same',
-  );
+  const lines = hashes.trim().split('\n');
+  t.equal(new Set(lines.map((line) => line.split(', ')[1])).size, 1, 'all members hold the same');
 });

@@ -1,12 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
 import { eventually, eventuallySucceeds, soon, until } from '../../../daemon/lib/testing/eventually.ts';
-import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import {
   type EmbeddedStoreOptions,
   type RunningStore,
@@ -30,6 +29,7 @@ import {
   AuthRoleGrantPermissionRequest,
 } from '../../../proto/generated/etcd/messages.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { mountTmpfs } from '../../harness/tmpfs.ts';
 
 // Members of one cluster over gRPC on loopback: each with its own thread, disk and listener.
 
@@ -43,29 +43,25 @@ const patient = { heartbeatInterval: 100, electionTimeout: 2_000 } as const;
 const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) } as const;
 
 interface TestMember {
-  readonly name: string;
   readonly options: EmbeddedStoreOptions;
-  running: RunningStore | undefined;
+  running?: RunningStore | undefined;
 }
 
 class TestCluster {
   readonly directory = mkdtempSync(join(tmpdir(), 'balsa-replicated-'));
   readonly members: TestMember[] = [];
 
-  static async start(size: number, more: Partial<EmbeddedStoreOptions> = {}): Promise<TestCluster> {
+  /** The cluster runs until the test ends. */
+  static async start(t: Test, size: number, more: Partial<EmbeddedStoreOptions> = {}): Promise<TestCluster> {
     const cluster = new TestCluster();
+    t.teardown(() => cluster.stop());
     const ports = await freePorts(size);
     const initialMembers = ports.map((port, index) => ({
       name: `m${index}`,
       peerUrls: [`http://127.0.0.1:${port}`],
     }));
-    for (const [index, port] of ports.entries()) {
-      cluster.members.push({
-        name: `m${index}`,
-        options: cluster.#options(`m${index}`, port, { initialMembers, ...more }),
-        running: undefined,
-      });
-    }
+    for (const [index, port] of ports.entries())
+      cluster.members.push({ options: cluster.#options(`m${index}`, port, { initialMembers, ...more }) });
     await Promise.all(cluster.members.map((member) => cluster.startMember(member)));
     await cluster.leader();
     return cluster;
@@ -100,13 +96,9 @@ class TestCluster {
     const [port] = await freePorts(1);
     const leader = await this.leader();
     const added = await leader.membership.add([`http://127.0.0.1:${port}`], isLearner);
-    const members = (await leader.members()).map(({ id, name: each, peerUrls }) => ({
-      id: Number(id),
-      name: each,
-      peerUrls,
-    }));
+    const members = (await leader.members()).map(({ id, name, peerUrls }) => ({ id: Number(id), name, peerUrls }));
     const join = { memberId: Number(added.id), clusterId: leader.clusterId, members };
-    const member = { name, options: this.#options(name, port!, { ...patient, join }), running: undefined };
+    const member = { options: this.#options(name, port!, { ...patient, join }) };
     this.members.push(member);
     await this.startMember(member);
     return member;
@@ -137,8 +129,7 @@ async function sameEverywhere(stores: readonly EmbeddedStore[]): Promise<number>
 }
 
 t.test('three members keep the contract of one', async (t) => {
-  const cluster = await TestCluster.start(3, patient);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3, patient);
   await storeContract(t, async () => {
     const store = await cluster.leader();
     for (const lease of await store.leases()) await store.leaseRevoke(lease);
@@ -148,15 +139,10 @@ t.test('three members keep the contract of one', async (t) => {
 });
 
 t.test('a follower that a full disk has left behind says so without being read, and recovers', async (t) => {
-  const cluster = await TestCluster.start(3, patient);
+  const disk = mountTmpfs(t, 'size=128m');
+  const cluster = await TestCluster.start(t, 3, patient);
   const leader = await cluster.leader();
   const follower = cluster.members.find(({ running }) => running!.store !== leader)!;
-  const disk = temporaryDirectory(t);
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', disk]);
-  t.teardown(async () => {
-    await cluster.stop();
-    execFileSync('umount', ['--lazy', disk]);
-  });
   await cluster.stopMember(follower);
   cpSync(follower.options.dataDir, join(disk, 'store'), { recursive: true });
   follower.running = await startEmbeddedStore({ ...follower.options, dataDir: join(disk, 'store') });
@@ -176,8 +162,7 @@ t.test('a follower that a full disk has left behind says so without being read, 
 });
 
 t.test("etcd's metrics show round trips, a lost member, and writes without a quorum", async (t) => {
-  const cluster = await TestCluster.start(3, patient);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3, patient);
   const leader = await cluster.leader();
   const [gone, last] = cluster.members.filter(({ running }) => running!.store !== leader);
   const [toGone, toLast] = [gone!, last!].map(({ running }) => `{To="${running!.memberId.toString(16)}"}`);
@@ -207,8 +192,7 @@ t.test("etcd's metrics show round trips, a lost member, and writes without a quo
 });
 
 t.test('any member takes writes and reads, and all end up the same', async (t) => {
-  const cluster = await TestCluster.start(3, patient);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3, patient);
   const stores = cluster.running();
   await Promise.all(
     Array.from({ length: 300 }, (_, index) =>
@@ -227,8 +211,7 @@ t.test('any member takes writes and reads, and all end up the same', async (t) =
 });
 
 t.test('leases while the leader applies later than a follower', async (t) => {
-  const cluster = await TestCluster.start(3, patient);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3, patient);
   const follower = cluster.running().find((store) => !store.isLeader());
   const ask = follower.thread.ask.bind(follower.thread);
   const staleAnswers = [];
@@ -245,8 +228,7 @@ t.test('leases while the leader applies later than a follower', async (t) => {
 });
 
 t.test('what is granted at several members at once is all granted', async (t) => {
-  const cluster = await TestCluster.start(3, patient);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3, patient);
   const members = cluster.running().map((store) => authMethods(store, new AuthGate(store)).unary ?? {});
   const caller: Caller = { headers: {}, commonName: undefined, gone: new AbortController().signal };
   const name = 'reader';
@@ -269,8 +251,7 @@ t.test('what is granted at several members at once is all granted', async (t) =>
 });
 
 t.test('nothing acknowledged is lost when leaders fail, one after the other', async (t) => {
-  const cluster = await TestCluster.start(3);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3);
   const acknowledged = new Set<string>();
   let writing = true;
   const writers = Array.from({ length: 8 }, async (_, writer) => {
@@ -324,8 +305,7 @@ async function falsify(dataDir: string): Promise<void> {
 }
 
 t.test('a member that holds other data than the rest is found, and then nothing is written', async (t) => {
-  const cluster = await TestCluster.start(3, { ...patient, corruptionCheck: 1 });
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3, { ...patient, corruptionCheck: 1 });
   const value = Buffer.from('right');
   const key = Buffer.from('k');
   await retried(async () => (await cluster.leader()).put({ key, value }));
@@ -344,8 +324,7 @@ t.test('a member that holds other data than the rest is found, and then nothing 
 });
 
 t.test('members come and go', async (t) => {
-  const cluster = await TestCluster.start(1, patient);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 1, patient);
   const first = await cluster.leader();
   const value = Buffer.alloc(1000, 'x');
   const put = (store: EmbeddedStore, from: number, count: number) =>
@@ -397,8 +376,7 @@ t.test('members come and go', async (t) => {
 });
 
 t.test('of a member and its clone, only the first to start runs', async (t) => {
-  const cluster = await TestCluster.start(3);
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 3);
   const original = cluster.members[0]!;
   await retried(() => original.running!.store.put({ key: Buffer.from('key'), value: Buffer.from('value') }));
   await cluster.stopMember(original);
@@ -430,8 +408,7 @@ t.test('of a member and its clone, only the first to start runs', async (t) => {
 
 t.test('old disk images from before other members joined', async (t) => {
   let failure: Error | undefined;
-  const cluster = await TestCluster.start(1, { ...patient, onFatal: (error) => (failure = error) });
-  t.teardown(() => cluster.stop());
+  const cluster = await TestCluster.start(t, 1, { ...patient, onFatal: (error) => (failure = error) });
   const first = cluster.members[0]!;
   const put = ({ running }: TestMember) =>
     retried(() => running!.store.put({ key: Buffer.from('key'), value: Buffer.from('value') }));

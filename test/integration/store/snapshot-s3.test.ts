@@ -27,6 +27,7 @@ const withoutCa = [
   `--etcd-s3-credentials-file=${file('credentials')}`,
 ];
 const bucket = [...withoutCa, `--etcd-s3-endpoint-ca=${file('s3.crt')}`];
+const own = [`--data-dir=${fresh.dataDir}`, `--node-name=${fresh.name}`, `--node-ip=${address}`, '--role=server'];
 
 const scheduled = () => readdirSync(folder).filter((name) => name.startsWith(`scheduled-${server.name}-`));
 const local = () => snapshotsIn(join(server.dataDir, 'snapshots'));
@@ -127,7 +128,6 @@ await t.test('the credentials are in no log, command line or snapshot', async (t
 await t.test('a new machine is restored from the bucket and the password alone', async (t) => {
   await server.stop();
   t.match(await fresh.balsactl('snapshot', 'list', ...withoutCa), { code: 1, stderr: /--etcd-s3-endpoint-ca$/m });
-  const own = [`--data-dir=${fresh.dataDir}`, `--node-name=${fresh.name}`, `--node-ip=${address}`, '--role=server'];
   const restore = (...flags: string[]) =>
     fresh.balsactl('snapshot', 'restore', 's3://backups/my cluster/mine.snapshot', ...own, ...bucket, ...flags);
   t.match(await restore(), { code: 1, stderr: /mine\.snapshot is encrypted: add --password-file/ });
@@ -147,7 +147,6 @@ await t.test(
     const { path } = await eventually('a snapshot is taken', () => snapshotsIn(file('nas'))[0]);
     t.notOk(readFileSync(path).includes('PRIVATE KEY'));
     await fresh.stop();
-    const own = [`--data-dir=${fresh.dataDir}`, `--node-name=${fresh.name}`, `--node-ip=${address}`, '--role=server'];
     t.match(await fresh.balsactlOutput('snapshot', 'restore', path, '--replace', ...own), 'restored at revision');
   },
 );

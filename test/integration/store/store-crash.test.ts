@@ -29,12 +29,8 @@ async function writeUntilKilled(
   const [, signal] = await once(child, 'close');
   if (signal !== 'SIGKILL') throw new Error('the writer ended by itself');
   const whole = said.slice(0, said.lastIndexOf('\n') + 1).trim();
-  return new Map(
-    whole.split('\n').map((line) => {
-      const [name, revision] = line.split(' ');
-      return [name!, Number(revision)] as const;
-    }),
-  );
+  const rows = whole.split('\n').map((line) => line.split(' '));
+  return new Map(rows.map(([name, revision]) => [name!, Number(revision)]));
 }
 
 t.test('what was acknowledged before a kill -9 is there after it, at its revision', async (t) => {

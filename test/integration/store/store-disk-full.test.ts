@@ -1,8 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createLogger } from '../../../daemon/lib/logger.ts';
@@ -10,6 +9,7 @@ import { isDiskFull } from '../../../daemon/lib/replace-file.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
 import { type RunningStore, startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { openStore } from '../../../daemon/store/embedded/native.ts';
+import { mountTmpfs } from '../../harness/tmpfs.ts';
 
 // The store on a full disk: it refuses what would grow it, keeps serving, starts, and recovers without a restart.
 
@@ -28,18 +28,16 @@ function untilFull(write: (count: number) => void): void {
 }
 
 class Disk {
-  readonly path = mkdtempSync(join(tmpdir(), 'balsa-full-'));
-  readonly store = join(this.path, 'store');
-  readonly #filler = join(this.path, 'filler');
+  readonly path: string;
+  readonly store: string;
+  readonly #filler: string;
   #stopWriter = async () => {};
 
   constructor(t: Test) {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=160m,nr_inodes=300', 'tmpfs', this.path]);
-    t.teardown(async () => {
-      await this.#stopWriter();
-      execFileSync('umount', ['--lazy', this.path]);
-      rmSync(this.path, { recursive: true });
-    });
+    this.path = mountTmpfs(t, 'size=160m,nr_inodes=300');
+    this.store = join(this.path, 'store');
+    this.#filler = join(this.path, 'filler');
+    t.teardown(() => this.#stopWriter());
   }
 
   fillBytes(): void {

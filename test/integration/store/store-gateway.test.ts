@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { text } from 'node:stream/consumers';
@@ -33,6 +34,15 @@ const theirs = postTo(httpRequest, `http://${etcd.endpoint}`, {});
 /** Without what names the one who answers. */
 const anonymous = (answer: string): string =>
   answer.replace(/"(cluster_id|member_id|raft_term)":"\d+"/g, '"$1":"N"').replace(/"TTL":"\d+"/g, '"TTL":"N"');
+
+async function readUntil(response: IncomingMessage, last: string): Promise<string> {
+  let said = '';
+  for await (const chunk of response) {
+    said += chunk;
+    if (said.includes(last)) break;
+  }
+  return anonymous(said);
+}
 
 async function answerOf(post: Post, path: string, body: string) {
   const response = await post(path, body);
@@ -101,15 +111,8 @@ t.test('answers', async (t) => {
 });
 
 t.test('a watch is one message to a line, without end', async (t) => {
-  const watch = async (post: Post, from: number, last: string) => {
-    const response = await post('/v3/watch', `{"create_request":{${foo},"start_revision":"${from}"}}`);
-    let said = '';
-    for await (const chunk of response) {
-      said += chunk;
-      if (said.includes(last)) break;
-    }
-    return anonymous(said);
-  };
+  const watch = async (post: Post, from: number, last: string) =>
+    readUntil(await post('/v3/watch', `{"create_request":{${foo},"start_revision":"${from}"}}`), last);
   t.equal(await watch(ours, 4, 'DELETE'), await watch(theirs, 4, 'DELETE'));
   t.equal(await watch(ours, 1, 'canceled'), await watch(theirs, 1, 'canceled'), 'from before a compaction');
 });
@@ -150,22 +153,16 @@ t.test('a lock or an election is won once those who came before have gone', asyn
     await json('/v3/election/proclaim', { leader: first['leader'], value: 'Yw==' });
     await json('/v3/election/resign', { leader: first['leader'] });
     said.push((await next)['leader']);
-    let observed = '';
-    for await (const chunk of observer) {
-      observed += chunk;
-      if (observed.includes('"Yg=="')) break;
-    }
+    const observed = await readUntil(observer, '"Yg=="');
     // Which revision it was by the time it was told, is a matter of speed.
-    return [...said, anonymous(observed).replace(/"revision":"\d+"/g, '')];
+    return [...said, observed.replace(/"revision":"\d+"/g, '')];
   };
   t.same(await story(ours), await story(theirs));
 });
 
 t.test('figures have the names that dashboards of etcd know', async (t) => {
   const names = async (make: typeof httpRequest, url: string, options: { agent?: Agent }) => {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      make(url, options, resolve).on('error', reject).end();
-    });
+    const [response] = await once(make(url, options).end(), 'response');
     return [...(await text(response)).matchAll(/^(\w+) [-\d.e+]+$/gm)].map(([, name]) => name);
   };
   const [own, known] = await Promise.all([

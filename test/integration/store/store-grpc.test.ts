@@ -1,14 +1,12 @@
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { createFileRegistry, fromBinary, fromJson, type JsonValue, toBinary, toJson } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
-import { createLogger } from '../../../daemon/lib/logger.ts';
-import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { etcdDescriptors } from '../../../proto/generated/etcd/descriptors.ts';
-import { freePorts, startDebianCluster } from '../../harness/debian-etcd.ts';
+import { startDebianCluster } from '../../harness/debian-etcd.ts';
 import { startBesideEtcd } from './beside-etcd.ts';
+import { freePlaces, startBalsaCluster } from './members.ts';
 
 // etcd's API as a library speaks it, at its edges: the same messages to Balsa's store and to Debian's etcd, the same answers and errors.
 
@@ -619,32 +617,8 @@ t.test('what is no service of etcd’s own', async (t) => {
 });
 
 t.test('a member that is alone, asked by who wants a leader', async (t) => {
-  const ports = await freePorts(8);
-  const placesFrom = (first: number) =>
-    [first, first + 2].map((at) => ({
-      name: `m${at}`,
-      endpoint: `127.0.0.1:${ports[at]}`,
-      peer: `127.0.0.1:${ports[at + 1]}`,
-    }));
-  const [own, other] = [placesFrom(0), placesFrom(4)];
-  const initialMembers = own.map(({ name, peer }) => ({ name, peerUrls: [`http://${peer}`] }));
-  const clusters = await Promise.all([
-    Promise.all(
-      own.map(({ name }, index) =>
-        startEmbeddedStore({
-          dataDir: join(directory, name),
-          nodeName: name,
-          clusterToken: 'two',
-          initialMembers,
-          clientListen: { host: '127.0.0.1', port: ports[2 * index]! },
-          peerListen: { host: '127.0.0.1', port: ports[2 * index + 1]! },
-          autoCompaction: 0,
-          logger: createLogger('test', 'fatal'),
-        }),
-      ),
-    ),
-    startDebianCluster(other),
-  ]);
+  const [own, other] = [await freePlaces(2), await freePlaces(2)];
+  const clusters = await Promise.all([startBalsaCluster(directory, own), startDebianCluster(other)]);
   const requireLeader = new Metadata();
   requireLeader.set('hasleader', 'true');
   const { path, encode } = methodOf('Watch/Watch');
