@@ -39,15 +39,8 @@ for (const address of [`${wires.prefix}.200`, 'fd00::200'])
     await client.exec(['ip', '-6', 'addr', 'replace', 'fd00::3/64', 'dev', 'eth0', 'nodad']);
     await client.exec(['ip', 'neigh', 'replace', address, 'lladdr', from.address, 'dev', 'eth0', 'nud', 'stale']);
     t.equal(await known(address), from.address);
-    await heir.exec([
-      'ip',
-      'addr',
-      'add',
-      `${address}/${address.includes(':') ? '128' : '32'}`,
-      'dev',
-      'eth0',
-      'nodad',
-    ]);
+    const prefixLength = address.includes(':') ? 128 : 32;
+    await heir.exec(['ip', 'addr', 'add', `${address}/${prefixLength}`, 'dev', 'eth0', 'nodad']);
     await netlink(heir, 'addressAnnounce', { index: to.ifindex, address });
     await eventually('the neighbour learns it', async () => (await known(address)) === to.address, 10_000);
   });

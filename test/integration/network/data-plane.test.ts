@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
+import { joinFlags } from '../../harness/cluster.ts';
 import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
 
@@ -22,8 +23,7 @@ const respondersOf = () => agent.ownProcesses().filter((pid) => commandLineOf(pi
 await t.test('no request fails while balsad is stopped, killed, frozen or without a server', async (t) => {
   server.configure('--role=server');
   await server.start();
-  const { token, address } = JSON.parse((await server.balsactl('token', 'create', '-o', 'json')).stdout);
-  agent.configure(`--join=${address}`, `--token=${token}`);
+  agent.configure(...(await joinFlags(server)));
   await agent.start();
   await server.apply(web);
   await server.kubectl(['patch', 'service', 'web-outside', '-p', '{"spec":{"type":"LoadBalancer"}}']);

@@ -30,18 +30,10 @@ function countArrivals(namespace: string): () => number {
 if (inPrivateNetwork(t, import.meta.url)) {
   const directory = temporaryDirectory(t);
   const processes: ChildProcess[] = [];
-  const agents: Agent[] = [];
-  t.teardown(async () => {
-    for (const one of processes) one.kill('SIGKILL');
-    await Promise.all(agents.map((agent) => agent.stop()));
-  });
 
   // The test's own namespace is the router between two links.
   run('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
-  for (const [link, address] of [
-    ['one', '192.0.2.254/24'],
-    ['two', '203.0.113.254/24'],
-  ] as const) {
+  for (const [link, address] of Object.entries({ one: '192.0.2.254/24', two: '203.0.113.254/24' })) {
     run('ip', 'link', 'add', link, 'type', 'bridge');
     run('ip', 'address', 'add', address, 'dev', link);
     run('ip', 'link', 'set', link, 'up');
@@ -70,6 +62,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });
     processes.push(child);
+    t.teardown(() => void child.kill('SIGKILL'));
   }
   await Promise.all(processes.map((one) => once(one, 'message')));
 
@@ -79,8 +72,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       run('ip', 'netns', 'add', namespace);
       run('ip', '-n', namespace, 'link', 'set', 'lo', 'up');
       const { ips } = cni(path.join(directory, name, 'net.d'), 'ADD', namespace, [], `bn-${name}`);
-      const agent = await Agent.start(name, namespace);
-      agents.push(agent);
+      const agent = await Agent.startFor(t, name, namespace);
       await agent.listen(8080, 'TCP', '::');
       return { agent, ip: ips[0]!.address.split('/')[0]! };
     }),
@@ -93,8 +85,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     'bn-stranger',
     'ip link set lo up; ip link set eth0 up; ip address add 192.0.2.9/24 dev eth0; ip route add 10.244.0.0/16 via 192.0.2.1',
   );
-  const stranger = await Agent.start('stranger', 'bn-stranger');
-  agents.push(stranger);
+  const stranger = await Agent.startFor(t, 'stranger', 'bn-stranger');
   const target = pods[0]!;
   const arrivals = { pod: countArrivals('bn-pod-first'), node: countArrivals('bn-first') };
   const send = (agent: Agent, to: string, localAddress?: string) =>
@@ -110,8 +101,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('nodes reach pods of other nodes, and pods other nodes', async (t) => {
-    const node = await Agent.start('node', 'bn-first');
-    agents.push(node);
+    const node = await Agent.startFor(t, 'node', 'bn-first');
     await node.listen(9000, 'TCP', '0.0.0.0');
     for (const to of pods) t.equal((await node.request(to.ip, 8080)).name, to.agent.name);
     for (const from of pods) {
@@ -128,8 +118,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('a node with several addresses reaches pods under its node address', async (t) => {
-    const node = await Agent.start('node', 'bn-near');
-    agents.push(node);
+    const node = await Agent.startFor(t, 'node', 'bn-near');
     t.has(await node.request(pods[0]!.ip, 8080), { name: 'first', client: '192.0.2.2' });
   });
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
+import { demoPod, policy, service } from '../balsactl/why/manifests.ts';
 
 /** A dual-stack node with real pods, on a host where other programs manage the firewall, routes and links. */
 
@@ -14,16 +14,10 @@ const node = cluster.nodes[0]!;
 const outside = cluster.outside();
 const nodeIp = node.namespace.address;
 const sh = (script: string) => node.namespace.exec(['sh', '-ec', script]);
+const shOutside = (script: string) => outside.exec(['sh', '-ec', script]);
 /** Shorter than the periodic checks, so that only noticing the loss passes. */
 const restoreTimeoutMs = 25_000;
 
-const demoPod = (name: string, ports: object[] = []) =>
-  pod(
-    name,
-    { terminationGracePeriodSeconds: 0, containers: [{ name, image: 'balsa.local/demo:v1', ports }] },
-    { labels: { app: name } },
-  );
-const apply = (...items: object[]) => node.apply(...items);
 const podIp = (name: string) => node.kubectl(['get', 'pod', name, '-o=jsonpath={.status.podIP}']);
 let webIp = '';
 let webIp6 = '';
@@ -31,42 +25,26 @@ let isolatedIp = '';
 
 await t.test('the node starts with its pods', async (t) => {
   await sh('ip address add 2001:db8::1/64 dev eth0 nodad');
-  await outside.exec([
-    'sh',
-    '-ec',
-    'ip address add 2001:db8::2/64 dev eth0 nodad; ip address add 10.100.5.5/32 dev eth0',
-  ]);
+  await shOutside('ip address add 2001:db8::2/64 dev eth0 nodad; ip address add 10.100.5.5/32 dev eth0');
   // The host has no default route, and a network of its own inside the Service CIDR.
   await sh(`ip route delete default; ip route add 10.100.0.0/16 via ${outside.address}`);
   await sh('iptables-nft -P FORWARD DROP');
   await node.start();
 
-  await eventually('the pods are created', () =>
-    apply(
-      demoPod('web', [{ containerPort: 8080, hostPort: 18_080 }]),
-      demoPod('client'),
-      demoPod('isolated'),
-      {
-        apiVersion: 'v1',
-        kind: 'Service',
-        metadata: { name: 'web' },
-        spec: {
-          type: 'NodePort',
-          ipFamilyPolicy: 'RequireDualStack',
-          clusterIP: '10.96.1.1',
-          clusterIPs: ['10.96.1.1', 'fd00:10:96::101'],
-          selector: { app: 'web' },
-          ports: [{ port: 80, targetPort: 8080, nodePort: 30_080 }],
-        },
-      },
-      {
-        apiVersion: 'networking.k8s.io/v1',
-        kind: 'NetworkPolicy',
-        metadata: { name: 'isolated' },
-        spec: { podSelector: { matchLabels: { app: 'isolated' } }, policyTypes: ['Ingress'] },
-      },
-    ),
-  );
+  const objects = [
+    demoPod('web', { container: { ports: [{ containerPort: 8080, hostPort: 18_080 }] } }),
+    demoPod('client'),
+    demoPod('isolated'),
+    service('web', {
+      type: 'NodePort',
+      ipFamilyPolicy: 'RequireDualStack',
+      clusterIP: '10.96.1.1',
+      clusterIPs: ['10.96.1.1', 'fd00:10:96::101'],
+      ports: [{ port: 80, targetPort: 8080, nodePort: 30_080 }],
+    }),
+    policy('isolated', 'isolated', { policyTypes: ['Ingress'] }),
+  ];
+  await eventually('the pods are created', () => node.apply(...objects));
   await node.kubectl(['wait', '--for=condition=Ready', 'pod', '--all', '--timeout=120s']);
   [webIp, isolatedIp] = await Promise.all([podIp('web'), podIp('isolated')]);
   webIp6 = await node.kubectl(['get', 'pod', 'web', '-o=jsonpath={.status.podIPs[1].ip}']);
@@ -139,12 +117,8 @@ async function reachedByNeighbour(): Promise<string[]> {
 }
 
 await t.test('a neighbour reaches pods and Services only while trusted-cidrs names it', async (t) => {
-  await outside.exec([
-    'sh',
-    '-ec',
-    `ip route add ${webIp} via ${nodeIp}; ip route add 10.244.0.1 via ${nodeIp}
-    ip route add 10.96.0.0/16 via ${nodeIp}; ip route add fd00:10::/32 via 2001:db8::1`,
-  ]);
+  await shOutside(`ip route add ${webIp} via ${nodeIp}; ip route add 10.244.0.1 via ${nodeIp}
+    ip route add 10.96.0.0/16 via ${nodeIp}; ip route add fd00:10::/32 via 2001:db8::1`);
   t.strictSame(await reachedByNeighbour(), []);
 
   const refused = await node.balsactl('config', 'set', 'trusted-cidrs=vpn');

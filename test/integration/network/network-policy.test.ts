@@ -16,20 +16,11 @@ import { type Agent, Lab, nodeIp, outsideIp, podCidr, podCidr6, run } from './la
 
 const logger = pino({ level: process.env['BALSA_LOG_LEVEL'] ?? 'silent' }, pino.destination(2));
 
-function labPod(index: number, namespace: string, labels: Record<string, string>): Pod {
-  return pod(
-    `pod${index}`,
-    {
-      nodeName: 'node0',
-      containers: [{ name: 'main', ports: [{ name: 'web', containerPort: 8080, protocol: 'TCP' }] }],
-    },
-    { namespace, labels },
-    {
-      phase: 'Running',
-      podIP: Lab.podIp(index),
-      podIPs: [{ ip: Lab.podIp(index) }, { ip: Lab.podIp6(index) }],
-    },
-  );
+function labPod(index: number, namespace: string, app: string): Pod {
+  const container = { ports: [{ name: 'web', containerPort: 8080, protocol: 'TCP' }] };
+  const podIPs = [{ ip: Lab.podIp(index) }, { ip: Lab.podIp6(index) }];
+  const status = { phase: 'Running', podIP: Lab.podIp(index), podIPs };
+  return pod(`pod${index}`, { nodeName: 'node0', container }, { namespace, labels: { app } }, status);
 }
 
 if (inPrivateNetwork(t, import.meta.url)) {
@@ -43,27 +34,12 @@ if (inPrivateNetwork(t, import.meta.url)) {
   };
   const lab = await Lab.create(3);
   const client = new FakeClient();
-  for (const [name, team] of [
-    ['default', 'a'],
-    ['other', 'b'],
-  ] as const) {
-    await client.create(namespaces, {
-      apiVersion: 'v1',
-      kind: 'Namespace',
-      metadata: { name, labels: { team } },
-      spec: {},
-    });
-  }
-  for (const one of [
-    labPod(0, 'default', { app: 'web' }),
-    labPod(1, 'default', { app: 'client' }),
-    labPod(2, 'other', { app: 'client' }),
-  ]) {
-    const created = await client.create(pods, one);
-    await client.update(pods, { ...created, status: one.status! }, { subresource: 'status' });
-  }
+  for (const [name, team] of Object.entries({ default: 'a', other: 'b' }))
+    client.seed(namespaces, { metadata: { name, labels: { team } }, spec: {} });
+  client.seed(pods, labPod(0, 'default', 'web'), labPod(1, 'default', 'client'), labPod(2, 'other', 'client'));
   await lab.pods[0]!.listen(9090, 'TCP', '::');
-  const enforcer = await startNetworkPolicy({ client, nodeName: 'node0', netlink, logger });
+  const options = { client, nodeName: 'node0', netlink, logger };
+  const enforcer = await startNetworkPolicy(options);
   t.teardown(async () => {
     await Promise.all([enforcer.stop(), lab.stop()]);
   });
@@ -80,6 +56,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const metadata = { name, namespace };
     await client.create(networkpolicies, { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec });
   };
+  const relabelFriend = (app: string) =>
+    client.patch(pods, { namespace: 'default', name: 'pod1' }, { metadata: { labels: { app } } }, { type: 'merge' });
   const clear = () => client.deleteCollection(networkpolicies, {});
   /** Asks until the answer is as wanted: changes take their way through informers. */
   const settled = <T>(ask: () => Promise<T>, wanted: T): Promise<T> =>
@@ -130,19 +108,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const both = { namespaceSelector: {}, podSelector: { matchLabels: { app: 'client' } } };
     await isolate({ podSelector: webPods, ingress: [{ from: [both] }] });
     await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node']);
-    await client.patch(
-      pods,
-      { namespace: 'default', name: 'pod1' },
-      { metadata: { labels: { app: 'x' } } },
-      { type: 'merge' },
-    );
+    await relabelFriend('x');
     await expectReaching(t, ['pod0', 'pod2', 'node']);
-    await client.patch(
-      pods,
-      { namespace: 'default', name: 'pod1' },
-      { metadata: { labels: { app: 'client' } } },
-      { type: 'merge' },
-    );
+    await relabelFriend('client');
     await clear();
   });
 
@@ -220,7 +188,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await expectReaching(t, ['pod0', 'node']);
     await enforcer.stop();
     await clear();
-    const second = await startNetworkPolicy({ client, nodeName: 'node0', netlink, logger });
+    const second = await startNetworkPolicy(options);
     await second.synced;
     await expectReaching(t, ['pod0', 'pod1', 'pod2', 'node', 'outside']);
     await second.stop();
@@ -233,12 +201,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const missing = Object.assign(new Error('no such expression'), { code: 'ENOENT', errno: 2 });
     const nftablesCommit: Netlink['nftablesCommit'] = (operations) =>
       JSON.stringify(operations).includes('"reject"') ? Promise.reject(missing) : netlink.nftablesCommit(operations);
-    const limited = await startNetworkPolicy({
-      client,
-      nodeName: 'node0',
-      netlink: { ...netlink, nftablesCommit },
-      logger,
-    });
+    const limited = await startNetworkPolicy({ ...options, netlink: { ...netlink, nftablesCommit } });
     await expectReaching(t, ['pod0', 'node']);
     await limited.stop();
     await clear();

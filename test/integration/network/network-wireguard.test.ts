@@ -9,7 +9,7 @@ import { encryptionSetting, publicKeyAnnotation } from '../../../daemon/apimachi
 import { routingAnnotation } from '../../../daemon/apimachinery/balsa/pod-network.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import * as resources from '../../../daemon/apimachinery/types/resources.ts';
-import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { eventuallyWithin, slowness } from '../../../daemon/lib/testing/eventually.ts';
 import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { loadNetlink } from '../../../daemon/netlink/netlink.ts';
 import { keyFileOf } from '../../../daemon/network/wireguard/key.ts';
@@ -20,7 +20,6 @@ import { Agent, run } from './lab/lab.ts';
 import { beside, kernelHasWireguard, withOwnWireguardSockets } from './lab/wireguard.ts';
 
 /** Two nodes on one link, with a pod each. Where the kernel has no WireGuard, wireguard-go stands in after the refusal is checked. */
-const slowness = Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 const within = eventuallyWithin(120_000, 100);
 
 const nodeObject = (name: string, number: number, ips: string[]) => ({
@@ -35,14 +34,11 @@ const nodeObject = (name: string, number: number, ips: string[]) => ({
 if (inPrivateNetwork(t, import.meta.url)) {
   const directory = temporaryDirectory(t);
   const processes: ChildProcess[] = [];
-  const agents: Agent[] = [];
-  t.teardown(async () => {
+  t.teardown(() => {
     for (const one of processes) one.kill('SIGKILL');
-    await Promise.all(agents.map((agent) => agent.stop()));
   });
   const startAgent = async (name: string, namespace?: string) => {
-    const agent = await Agent.start(name, namespace);
-    agents.push(agent);
+    const agent = await Agent.startFor(t, name, namespace);
     await agent.listen(8080, 'TCP', '::');
     return agent;
   };
@@ -64,11 +60,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     for (const link of ['lo', 'eth0']) ip('link', 'set', link, 'up');
     ip('route', 'add', 'default', 'via', '192.0.2.254');
     const exec = (...command: string[]) => run('ip', 'netns', 'exec', namespace, ...command);
-    exec(
-      'sh',
-      '-c',
-      'echo 1 > /proc/sys/net/ipv4/conf/all/rp_filter; echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad',
-    );
+    exec('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/conf/all/rp_filter');
+    exec('sh', '-c', 'echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad');
     const command = [process.execPath, ...process.execArgv, program, name, dataDir, ips.join()];
     const child = spawn('nsenter', [`--net=/run/netns/${namespace}`, ...withOwnWireguardSockets(command)], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

@@ -14,7 +14,7 @@ import { type Network, removeNetwork, startNetwork } from '../../../daemon/netwo
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { cni, cniBinDir } from './lab/cni.ts';
-import { Agent, run } from './lab/lab.ts';
+import { Agent, run, sh } from './lab/lab.ts';
 
 const logger = pino({ level: process.env['BALSA_LOG_LEVEL'] ?? 'silent' }, pino.destination(2));
 
@@ -28,15 +28,12 @@ function node(name: string, ip: string, podCIDR?: string): Node {
   };
 }
 
-async function addPod(
-  confDir: string,
-  name: string,
-  portMappings: object[] = [],
-): Promise<{ agent: Agent; ip: string }> {
+/** The pod runs until the file ends. */
+async function addPod(confDir: string, name: string, portMappings: object[] = []) {
   run('ip', 'netns', 'add', name);
   run('ip', '-n', name, 'link', 'set', 'lo', 'up');
   const { ips } = cni(confDir, 'ADD', name, portMappings);
-  const agent = await Agent.start(name, name);
+  const agent = await Agent.startFor(t, name, name);
   await agent.listen(8080);
   return { agent, ip: ips[0]!.address.split('/')[0]! };
 }
@@ -45,33 +42,14 @@ if (inPrivateNetwork(t, import.meta.url)) {
   const netlink = loadNetlink();
   const directory = temporaryDirectory(t);
   const confDir = path.join(directory, 'net.d');
-  const agents: Agent[] = [];
   const running: Network[] = [];
-  t.teardown(() => Promise.all(agents.map((agent) => agent.stop())));
   run('ip', 'netns', 'add', 'bn-world');
-  run(
-    'ip',
-    'link',
-    'add',
-    'uplink',
-    'mtu',
-    '1400',
-    'type',
-    'veth',
-    'peer',
-    'name',
-    'eth0',
-    'mtu',
-    '1400',
-    'netns',
-    'bn-world',
-  );
+  sh('ip link add uplink mtu 1400 type veth peer name eth0 mtu 1400 netns bn-world');
   run('ip', 'address', 'add', '192.0.2.1/24', 'dev', 'uplink');
   run('ip', 'link', 'set', 'uplink', 'up');
   run('ip', '-n', 'bn-world', 'address', 'add', '192.0.2.100/24', 'dev', 'eth0');
   run('ip', '-n', 'bn-world', 'link', 'set', 'eth0', 'up');
-  const world = await Agent.start('world', 'bn-world');
-  agents.push(world);
+  const world = await Agent.startFor(t, 'world', 'bn-world');
   await world.listen(80);
 
   const client = new FakeClient();
@@ -114,10 +92,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     async (t) => {
       const a = await addPod(confDir, 'bn-a', [{ hostPort: 18_080, containerPort: 8080, protocol: 'tcp' }]);
       const b = await addPod(confDir, 'bn-b');
-      agents.push(a.agent, b.agent);
       t.match(a.ip, /^10\.244\.3\./);
-      const node = await Agent.start('node');
-      agents.push(node);
+      const node = await Agent.startFor(t, 'node');
       await node.listen(9000);
       t.match(await a.agent.request(b.ip, 8080), { name: 'bn-b', client: a.ip });
       t.match(await node.request(a.ip, 8080), { name: 'bn-a' });
@@ -139,7 +115,6 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   await t.test('a machine is admitted while it is a node, and its connections end with that', async (t) => {
     const { agent, ip } = await addPod(confDir, 'bn-c');
-    agents.push(agent);
     await agent.listen(8080, 'UDP');
     run('ip', '-n', 'bn-world', 'route', 'add', ip, 'via', '192.0.2.1');
     const isAdmitted = async () =>
@@ -173,7 +148,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('a connection to a pod that has ended fails at once, and does not leave the node', async (t) => {
-    t.match(run('sh', '-c', 'ip route get 10.244.3.200 2>&1 || true'), 'No route to host');
+    t.match(sh('ip route get 10.244.3.200 2>&1 || true'), 'No route to host');
   });
 
   await t.test('a restart changes nothing', async (t) => {
@@ -192,11 +167,9 @@ if (inPrivateNetwork(t, import.meta.url)) {
       await client.create(nodes, node('node1', '192.0.2.7', '10.244.7.0/24'));
       await client.create(nodes, node('node2', '203.0.113.9', '10.244.9.0/24'));
       await (await start()).ready;
-      t.match(run('ip', 'route', 'show', 'proto', '98'), /10\.244\.7\.0\/24 via 192\.0\.2\.7 dev uplink/);
-      t.match(
-        run('ip', 'route', 'show', 'proto', '98'),
-        /10\.244\.9\.0\/24 via 10\.244\.9\.0 dev balsa-vxlan .*onlink/,
-      );
+      const routes = sh('ip route show proto 98');
+      t.match(routes, /10\.244\.7\.0\/24 via 192\.0\.2\.7 dev uplink/);
+      t.match(routes, /10\.244\.9\.0\/24 via 10\.244\.9\.0 dev balsa-vxlan .*onlink/);
       t.match(run('bridge', 'fdb', 'show', 'dev', 'balsa-vxlan'), /dst 203\.0\.113\.9 self permanent/);
       t.equal((JSON.parse(configuration()) as { plugins: { mtu: number }[] }).plugins[0]!.mtu, 1350);
       await running.pop()!.stop();
@@ -213,7 +186,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
   };
   /** The timeout is shorter than the periodic check's interval. */
   const shows = (command: string, pattern: RegExp) =>
-    eventually(`${command}: ${pattern}`, async () => pattern.test(run('sh', '-c', command)), 40_000);
+    eventually(`${command}: ${pattern}`, async () => pattern.test(sh(command)), 40_000);
 
   await t.test('routes, the tunnel and firewall rules follow the addresses of nodes', async (t) => {
     run('iptables-nft', '-P', 'INPUT', 'DROP');
@@ -226,7 +199,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await shows('bridge fdb show dev balsa-vxlan', /^\S+ dst 203\.0\.113\.10 self permanent\s*$/);
     await shows('iptables-nft -S BALSA-INPUT | grep VXLAN', /^.*203\.0\.113\.10.*\n$/);
 
-    run('sh', '-c', 'ip address flush dev uplink; ip address add 192.0.2.2/24 dev uplink');
+    sh('ip address flush dev uplink; ip address add 192.0.2.2/24 dev uplink');
     await setAddress('node0', '192.0.2.2');
     await shows('ip -d link show balsa-vxlan', /local 192\.0\.2\.2 /);
     await shows('ip route', /10\.244\.7\.0\/24 via 192\.0\.2\.8 /);
@@ -241,7 +214,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       'ip neighbour delete 10.244.9.0 dev balsa-vxlan',
       "bridge fdb delete $(bridge fdb show dev balsa-vxlan | cut -d' ' -f1) dev balsa-vxlan",
     ]) {
-      run('sh', '-ec', damage);
+      sh(damage);
       await shows('ip route', /10\.244\.7\.0\/24 via 192.*\n10\.244\.9\.0\/24 via/);
       await shows('ip neighbour show dev balsa-vxlan', /10\.244\.9\.0 .*PERMANENT/);
       await shows('bridge fdb show dev balsa-vxlan', /dst 203\.0\.113\.10/);
@@ -291,13 +264,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   await t.test('with dual-stack, the links that rely on router advertisements go on accepting them', async (t) => {
     const acceptRa = (link: string) => Number(readFileSync(`/proc/sys/net/ipv6/conf/${link}/accept_ra`, 'utf8'));
-    run('sh', '-ec', 'ip link add wan up type veth peer name managed; ip link set managed up');
-    run('sh', '-ec', 'echo 0 > /proc/sys/net/ipv6/conf/managed/accept_ra');
-    run(
-      'sh',
-      '-ec',
-      'ip route add 2001:db8:1::/64 dev wan proto ra; ip route add 2001:db8:2::/64 dev managed proto ra',
-    );
+    sh('ip link add wan up type veth peer name managed; ip link set managed up');
+    sh('echo 0 > /proc/sys/net/ipv6/conf/managed/accept_ra');
+    for (const route of ['2001:db8:1::/64 dev wan', '2001:db8:2::/64 dev managed'])
+      sh(`ip route add ${route} proto ra`);
     t.equal(acceptRa('uplink'), 1);
     const own = await client.get(nodes, { name: 'node0' });
     await client.update(nodes, { ...own, spec: { ...own.spec, podCIDRs: ['10.244.3.0/24', 'fd00:10:244:3::/64'] } });

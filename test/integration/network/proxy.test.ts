@@ -21,17 +21,13 @@ function ruleset(): string {
     return key === 'elem' && Array.isArray(value) ? value.map((one) => JSON.stringify(one)).sort() : value;
   }) as { nftables: Record<string, { family?: string; chain?: string }>[] };
   const objects: string[] = [];
-  const rules = new Map<string, string>();
+  const rules = new Map<string, string[]>();
   for (const object of listed.nftables) {
     const { rule } = object;
     if (rule === undefined) objects.push(JSON.stringify(object));
-    else
-      rules.set(
-        `${rule.family} ${rule.chain}`,
-        `${rules.get(`${rule.family} ${rule.chain}`) ?? ''}\n${JSON.stringify(rule)}`,
-      );
+    else rules.getOrInsert(`${rule.family} ${rule.chain}`, []).push(JSON.stringify(rule));
   }
-  return [...objects, ...[...rules].map((entry) => entry.join(' '))].sort().join('\n');
+  return [...objects, ...[...rules].map((entry) => entry.flat().join('\n'))].sort().join('\n');
 }
 
 interface Fixture {

@@ -1,4 +1,3 @@
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -14,13 +13,14 @@ import { frame, question } from '../../../daemon/dns/testing/test-dns.ts';
 import { apiMetricsText } from '../../../daemon/lib/metrics/metrics.ts';
 import { nativeProgram } from '../../../daemon/lib/native-addon.ts';
 import { runProgram } from '../../../daemon/lib/run-program.ts';
-import { eventually, lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
+import { eventually, eventuallyMatches, lastAnswer } from '../../../daemon/lib/testing/eventually.ts';
 import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { removeNetwork } from '../../../daemon/network/network.ts';
 import { removeProxyRules, startProxy } from '../../../daemon/proxy/proxy.ts';
+import { runCommand } from '../../harness/commands.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { type ServiceFixture, serviceOf, sliceOf } from './lab/fixtures.ts';
-import { Lab, nodeIp, podCidr, run } from './lab/lab.ts';
+import { Lab, nodeIp, podCidr, run, sh } from './lab/lab.ts';
 
 const logger = pino({ level: process.env['BALSA_LOG_LEVEL'] ?? 'silent' }, pino.destination(2));
 const dnsIp = '10.96.0.10';
@@ -29,9 +29,8 @@ const dnsIp = '10.96.0.10';
 async function lookUp(namespace: string, name: string, type = 'a'): Promise<string> {
   const command = ['busybox', 'nslookup', `-type=${type}`, name, dnsIp];
   const [file = '', ...args] = namespace === '' ? command : ['ip', 'netns', 'exec', namespace, ...command];
-  return new Promise((resolve) => {
-    execFile(file, args, { timeout: 10_000 }, (_error, stdout, stderr) => resolve(stdout + stderr));
-  });
+  const { stdout, stderr } = await runCommand(file, args, { timeout: 10_000 });
+  return stdout + stderr;
 }
 
 async function get(url: string): Promise<{ status: number; body: string }> {
@@ -59,16 +58,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
   await client.create(services, serviceOf(web));
   const slice = await client.create(endpointslices, sliceOf(web));
 
-  const proxy = await startProxy({
-    client,
-    nodeName: 'node0',
-    nodeIps: [nodeIp],
-    clusterPodCidr: podCidr,
-    backend: 'auto',
-    nodePortCidrs: ['127.0.0.0/8', `${nodeIp}/32`],
-    health: { host: '127.0.0.1', port: 10_256 },
-    logger,
-  });
+  const proxyOptions = { client, nodeName: 'node0', nodeIps: [nodeIp], clusterPodCidr: podCidr, logger };
+  const health = { host: '127.0.0.1', port: 10_256 };
+  const nodePortCidrs = ['127.0.0.0/8', `${nodeIp}/32`];
+  const proxy = await startProxy({ ...proxyOptions, backend: 'auto', nodePortCidrs, health });
   const runDir = temporaryDirectory(t);
   const dnsOptions = {
     client,
@@ -145,13 +138,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(await lookUp('bn-pod0', '1.1.96.10.in-addr.arpa', 'ptr'), /web\.default\.svc\.cluster\.local/);
     t.ok((await lab.pods[0]!.request(dnsIp, 53, { timeout: 200 })).error !== 'ECONNREFUSED', 'TCP is open');
     await client.delete(services, { namespace: 'default', name: 'web' });
-    t.match(
-      await lastAnswer(
-        () => lookUp('', 'web.default.svc.cluster.local'),
-        (answer) => answer.includes('NXDOMAIN'),
-      ),
-      /NXDOMAIN/,
-    );
+    await eventuallyMatches(t, () => lookUp('', 'web.default.svc.cluster.local'), /NXDOMAIN/);
   });
 
   await t.test('port 53 is shared with other DNS servers, whichever starts first', async (t) => {
@@ -195,23 +182,17 @@ if (inPrivateNetwork(t, import.meta.url)) {
     // As the CNI plug-in portmap and Docker publish a port.
     for (const chain of ['PREROUTING', 'OUTPUT'])
       for (const protocol of ['udp', 'tcp'])
-        run(
-          'sh',
-          '-c',
+        sh(
           `iptables -t nat -I ${chain} -p ${protocol} --dport 53 -m addrtype --dst-type LOCAL -j DNAT --to ${Lab.podIp(1)}:8080`,
         );
     await clusterDnsAnswers('beside a host port');
     await otherServerIs('pod1');
 
-    run(
-      'sh',
-      '-c',
-      'iptables -A INPUT -p udp ! --dport 53 -i pod0 -j DROP; iptables -A INPUT -p tcp ! --dport 53 -i pod0 -j DROP',
-    );
+    sh('iptables -A INPUT -p udp ! --dport 53 -i pod0 -j DROP; iptables -A INPUT -p tcp ! --dport 53 -i pod0 -j DROP');
     await clusterDnsAnswers('behind a firewall that opens only port 53');
-    run('sh', '-c', 'iptables -F INPUT; iptables -t nat -F');
+    sh('iptables -F INPUT; iptables -t nat -F');
 
-    run('sh', '-c', 'nft list table ip balsa-dns | nft --check -f -');
+    sh('nft list table ip balsa-dns | nft --check -f -');
     run('nft', 'flush', 'table', 'ip', 'balsa-dns');
     await eventually('the rules are back', () => run('nft', 'list', 'table', 'ip', 'balsa-dns').includes('dnat'));
     await clusterDnsAnswers('after a flush');
@@ -246,22 +227,18 @@ if (inPrivateNetwork(t, import.meta.url)) {
   });
 
   await t.test('rules that another program takes away come back', async (t) => {
-    await client.create(services, serviceOf({ ...web, name: 'again', spec: { clusterIP: '10.96.1.2' } }));
-    await client.create(
-      endpointslices,
-      sliceOf({ ...web, name: 'again', spec: { clusterIP: '10.96.1.2' }, pods: [1] }),
-    );
-    await lastAnswer(
-      () => lab.node.whoAnswers('10.96.1.2', 80, 1, { timeout: 200 }),
-      (answer) => answer.join() === 'pod1',
-    );
+    const again = { name: 'again', spec: { clusterIP: '10.96.1.2' }, pods: [1] };
+    const whoAnswers = () =>
+      lastAnswer(
+        () => lab.node.whoAnswers('10.96.1.2', 80, 1, { timeout: 200 }),
+        (answer) => answer.join() === 'pod1',
+      );
+    await client.create(services, serviceOf(again));
+    await client.create(endpointslices, sliceOf(again));
+    await whoAnswers();
     run('nft', 'flush', 'ruleset');
     await client.create(services, serviceOf({ ...web, name: 'third', spec: { clusterIP: '10.96.1.3' } }));
-    const names = await lastAnswer(
-      () => lab.node.whoAnswers('10.96.1.2', 80, 1, { timeout: 200 }),
-      (answer) => answer.join() === 'pod1',
-    );
-    t.same(names, ['pod1']);
+    t.same(await whoAnswers(), ['pod1']);
   });
 
   await t.test('cluster IPs are routed one by one, from the address that the node has at this start', async (t) => {
@@ -269,16 +246,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(run('ip', 'route', 'show', '10.96.1.2'), `dev balsa-services proto 98 scope link src ${nodeIp}`);
     run('ip', 'address', 'add', '192.0.2.2/24', 'dev', 'uplink');
     await client.delete(services, { namespace: 'default', name: 'third' });
-    const moved = await startProxy({
-      client,
-      nodeName: 'node0',
-      nodeIps: ['192.0.2.2'],
-      clusterPodCidr: podCidr,
-      backend: 'auto',
-      health: null,
-      metricsServer: null,
-      logger,
-    });
+    const nodeIps = ['192.0.2.2'];
+    const moved = await startProxy({ ...proxyOptions, nodeIps, backend: 'auto', health: null, metricsServer: null });
     await moved.synced;
     await moved.stop();
     t.match(run('ip', 'route', 'show', 'proto', '98'), /^10\.96\.1\.2 dev balsa-services .*src 192\.0\.2\.2\s*$/);
@@ -299,15 +268,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
     const blocker = createServer();
     blocker.listen(10_256, '127.0.0.1');
     await once(blocker, 'listening');
-    const second = await startProxy({
-      client,
-      nodeName: 'node0',
-      nodeIps: [nodeIp],
-      clusterPodCidr: podCidr,
-      backend: 'nftables',
-      health: { host: '127.0.0.1', port: 10_256 },
-      logger,
-    });
+    const second = await startProxy({ ...proxyOptions, backend: 'nftables', health });
     await second.synced;
     await second.stop();
     blocker.close();

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
@@ -44,14 +44,7 @@ function answer<Request, Response>(handle: (request: Request) => Response) {
   };
 }
 
-const isMounted = (path: string): boolean => {
-  try {
-    execFileSync('mountpoint', ['-q', path]);
-    return true;
-  } catch {
-    return false; // Not there, or not a mount.
-  }
-};
+const isMounted = (path: string): boolean => spawnSync('mountpoint', ['-q', path]).status === 0;
 
 function bind(from: string, to: string): void {
   mkdirSync(from, { recursive: true });

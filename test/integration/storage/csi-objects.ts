@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
+import { claim, daemonSet, demoPod, object } from '../balsactl/why/manifests.ts';
 
 /** Everything that a cluster needs of a driver, written as its makers write it: paths below /var/lib/kubelet, no more said. */
 export const driverName = 'bind.csi.balsa.test';
@@ -12,160 +13,86 @@ const borrowedVolumes = borrowed.map((path, i) => ({ name: `host-${i}`, hostPath
 const borrowedMounts = borrowed.map((path, i) => ({ name: `host-${i}`, mountPath: path, readOnly: true }));
 
 /** `data`: a directory that all nodes reach. */
-const nodePart = (data: string): object => ({
-  apiVersion: 'apps/v1',
-  kind: 'DaemonSet',
-  metadata: { name: 'csi-node', namespace: 'kube-system' },
-  spec: {
-    selector: { matchLabels: { app: 'csi-node' } },
-    template: {
-      metadata: { labels: { app: 'csi-node' } },
-      spec: {
-        terminationGracePeriodSeconds: 5,
-        containers: [
-          {
-            name: 'driver',
-            image: 'balsa.local/demo:v1',
-            securityContext: { privileged: true },
-            command: [
-              process.execPath,
-              ...typeScriptFlags,
-              `${project}/test/integration/storage/csi-driver.ts`,
-              driverName,
-              '$(NODE_NAME)',
-              '/csi',
-              `/var/lib/kubelet/plugins/${driverName}`,
-              '/registration',
-              '/csi-data',
-            ],
-            lifecycle: {
-              preStop: { exec: { command: ['sh', '-c', 'cat /proc/mounts > /csi-data/$NODE_NAME.mounts'] } },
-            },
-            env: [{ name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }],
-            volumeMounts: [
-              ...borrowedMounts,
-              { name: 'socket-dir', mountPath: '/csi' },
-              { name: 'registration-dir', mountPath: '/registration' },
-              { name: 'mountpoint-dir', mountPath: '/var/lib/kubelet/pods', mountPropagation: 'Bidirectional' },
-              { name: 'plugins-dir', mountPath: '/var/lib/kubelet/plugins', mountPropagation: 'Bidirectional' },
-              { name: 'data', mountPath: '/csi-data' },
-              { name: 'tmp', mountPath: '/tmp' },
-            ],
-          },
-        ],
-        volumes: [
-          ...borrowedVolumes,
-          {
-            name: 'socket-dir',
-            hostPath: { path: `/var/lib/kubelet/plugins/${driverName}`, type: 'DirectoryOrCreate' },
-          },
-          { name: 'registration-dir', hostPath: { path: '/var/lib/kubelet/plugins_registry', type: 'Directory' } },
-          { name: 'mountpoint-dir', hostPath: { path: '/var/lib/kubelet/pods', type: 'DirectoryOrCreate' } },
-          { name: 'plugins-dir', hostPath: { path: '/var/lib/kubelet/plugins', type: 'Directory' } },
-          { name: 'data', hostPath: { path: data, type: 'DirectoryOrCreate' } },
-          { name: 'tmp', emptyDir: {} },
-        ],
-      },
-    },
-  },
-});
+function nodePart(data: string): object {
+  const program = [process.execPath, ...typeScriptFlags, `${project}/test/integration/storage/csi-driver.ts`];
+  const socketDirectory = `/var/lib/kubelet/plugins/${driverName}`;
+  const container = {
+    securityContext: { privileged: true },
+    command: [...program, driverName, '$(NODE_NAME)', '/csi', socketDirectory, '/registration', '/csi-data'],
+    lifecycle: { preStop: { exec: { command: ['sh', '-c', 'cat /proc/mounts > /csi-data/$NODE_NAME.mounts'] } } },
+    env: [{ name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }],
+    volumeMounts: [
+      ...borrowedMounts,
+      { name: 'socket-dir', mountPath: '/csi' },
+      { name: 'registration-dir', mountPath: '/registration' },
+      { name: 'mountpoint-dir', mountPath: '/var/lib/kubelet/pods', mountPropagation: 'Bidirectional' },
+      { name: 'plugins-dir', mountPath: '/var/lib/kubelet/plugins', mountPropagation: 'Bidirectional' },
+      { name: 'data', mountPath: '/csi-data' },
+      { name: 'tmp', mountPath: '/tmp' },
+    ],
+  };
+  const volumes = [
+    ...borrowedVolumes,
+    { name: 'socket-dir', hostPath: { path: socketDirectory, type: 'DirectoryOrCreate' } },
+    { name: 'registration-dir', hostPath: { path: '/var/lib/kubelet/plugins_registry', type: 'Directory' } },
+    { name: 'mountpoint-dir', hostPath: { path: '/var/lib/kubelet/pods', type: 'DirectoryOrCreate' } },
+    { name: 'plugins-dir', hostPath: { path: '/var/lib/kubelet/plugins', type: 'Directory' } },
+    { name: 'data', hostPath: { path: data, type: 'DirectoryOrCreate' } },
+    { name: 'tmp', emptyDir: {} },
+  ];
+  const set = daemonSet('csi-node', { terminationGracePeriodSeconds: 5, container, volumes });
+  return { ...set, metadata: { ...set.metadata, namespace: 'kube-system' } };
+}
 
-const driver = {
-  apiVersion: 'storage.k8s.io/v1',
-  kind: 'CSIDriver',
-  metadata: { name: driverName },
+const driver = object('storage.k8s.io/v1', 'CSIDriver', driverName, {
   spec: {
     podInfoOnMount: true,
     tokenRequests: [{ audience: 'vault' }],
     fsGroupPolicy: 'File',
     volumeLifecycleModes: ['Persistent', 'Ephemeral'],
   },
-};
+});
 
-const storageClass = {
-  apiVersion: 'storage.k8s.io/v1',
-  kind: 'StorageClass',
-  metadata: { name: 'bind' },
+const storageClass = object('storage.k8s.io/v1', 'StorageClass', 'bind', {
   provisioner: driverName,
   volumeBindingMode: 'WaitForFirstConsumer',
-};
-
-export const driverObjects = (data: string): object => ({
-  apiVersion: 'v1',
-  kind: 'List',
-  items: [driver, storageClass, nodePart(data)],
 });
 
-const claim = {
-  apiVersion: 'v1',
-  kind: 'PersistentVolumeClaim',
-  metadata: { name: 'data' },
-  spec: { storageClassName: 'bind', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
-};
+export const driverObjects = (data: string): object[] => [driver, storageClass, nodePart(data)];
 
-const raw = [
-  {
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata: { name: 'raw' },
-    spec: {
-      storageClassName: '',
-      volumeName: 'raw',
-      volumeMode: 'Block',
-      accessModes: ['ReadWriteMany'],
-      resources: { requests: { storage: '1Gi' } },
-    },
+const sharedDevice = { volumeMode: 'Block', accessModes: ['ReadWriteMany'] };
+const rawVolume = object('v1', 'PersistentVolume', 'raw', {
+  spec: {
+    ...sharedDevice,
+    claimRef: { namespace: 'default', name: 'raw' },
+    capacity: { storage: '1Gi' },
+    persistentVolumeReclaimPolicy: 'Retain',
+    csi: { driver: driverName, volumeHandle: 'volume-raw' },
   },
-  {
-    apiVersion: 'v1',
-    kind: 'PersistentVolume',
-    metadata: { name: 'raw' },
-    spec: {
-      claimRef: { namespace: 'default', name: 'raw' },
-      volumeMode: 'Block',
-      accessModes: ['ReadWriteMany'],
-      capacity: { storage: '1Gi' },
-      persistentVolumeReclaimPolicy: 'Retain',
-      csi: { driver: driverName, volumeHandle: 'volume-raw' },
-    },
-  },
-];
+});
 
 /** A pod of a certain node, with a volume of its claim, one that is a device, and one that is written in the pod. */
-export const consumer = (name: string, nodeName: string): object => ({
-  apiVersion: 'v1',
-  kind: 'List',
-  items: [
-    claim,
-    ...raw,
-    {
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: { name },
-      spec: {
-        terminationGracePeriodSeconds: 1,
-        nodeSelector: { 'kubernetes.io/hostname': nodeName },
-        securityContext: { fsGroup: 4321 },
-        containers: [
-          {
-            name: 'main',
-            image: 'balsa.local/demo:v1',
-            volumeMounts: [
-              { name: 'data', mountPath: '/data' },
-              { name: 'scratch', mountPath: '/scratch' },
-            ],
-            volumeDevices: [{ name: 'raw', devicePath: '/dev/raw' }],
-          },
-        ],
-        volumes: [
-          { name: 'data', persistentVolumeClaim: { claimName: 'data' } },
-          { name: 'raw', persistentVolumeClaim: { claimName: 'raw' } },
-          { name: 'scratch', csi: { driver: driverName, volumeAttributes: { purpose: 'scratch' } } },
-        ],
-      },
+export const consumer = (name: string, nodeName: string): object[] => [
+  claim('data', { storageClassName: 'bind' }),
+  claim('raw', { ...sharedDevice, storageClassName: '', volumeName: 'raw' }),
+  rawVolume,
+  demoPod(name, {
+    nodeSelector: { 'kubernetes.io/hostname': nodeName },
+    securityContext: { fsGroup: 4321 },
+    container: {
+      volumeMounts: [
+        { name: 'data', mountPath: '/data' },
+        { name: 'scratch', mountPath: '/scratch' },
+      ],
+      volumeDevices: [{ name: 'raw', devicePath: '/dev/raw' }],
     },
-  ],
-});
+    volumes: [
+      { name: 'data', persistentVolumeClaim: { claimName: 'data' } },
+      { name: 'raw', persistentVolumeClaim: { claimName: 'raw' } },
+      { name: 'scratch', csi: { driver: driverName, volumeAttributes: { purpose: 'scratch' } } },
+    ],
+  }),
+];
 
 /** What the driver's provisioner makes for a claim. */
 export const provisioned = (claimUid: string): object => ({

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
+import { joinFlags } from '../../harness/cluster.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { consumer, driverName, driverObjects, provisioned } from './csi-objects.ts';
 
@@ -14,7 +15,6 @@ t.setTimeout(400_000);
 
 const [server, agent] = createTestNodes(t, 2) as [TestNode, TestNode];
 
-const apply = (object: object): Promise<string> => server.apply(JSON.stringify(object));
 const get = (what: string, path: string): Promise<string> =>
   server.kubectl(['get', ...what.split(' '), '-o', `jsonpath=${path}`]);
 const driversOf = (node: TestNode): Promise<string> => get(`csinode ${node.name}`, '{.spec.drivers}');
@@ -45,9 +45,8 @@ async function attach(node: TestNode): Promise<void> {
 
 t.test('a driver registers itself with each node', async (t) => {
   await server.start();
-  const { stdout } = await server.balsactl('token', 'create');
-  await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${stdout.trim()}`]);
-  await apply(driverObjects(join(server.directory, 'csi-data')));
+  await agent.start(90_000, await joinFlags(server));
+  await server.apply(...driverObjects(join(server.directory, 'csi-data')));
   for (const node of [server, agent]) {
     await eventually('the driver is known', async () => (await driversOf(node)).includes(driverName));
     t.same(JSON.parse(await driversOf(node)), [
@@ -63,7 +62,7 @@ t.test('a driver registers itself with each node', async (t) => {
 });
 
 t.test('a volume is made, attached, staged and published', async (t) => {
-  await apply(consumer('first', agent.name));
+  await server.apply(...consumer('first', agent.name));
   const uid = await eventually('the provisioner is asked', async () => {
     const { metadata } = JSON.parse(await server.kubectl(['get', 'pvc', 'data', '-o', 'json']));
     const { annotations = {} } = metadata;
@@ -73,7 +72,7 @@ t.test('a volume is made, attached, staged and published', async (t) => {
       (metadata.uid as string)
     );
   });
-  await apply(provisioned(uid));
+  await server.apply(provisioned(uid));
   await eventually('the attacher is asked', async () => (await get('volumeattachment', '{..metadata.name}')) !== '');
   t.equal(await get('pod first', '{.status.phase}'), 'Pending', 'the pod waits for its volume');
   await attach(agent);
@@ -126,7 +125,7 @@ t.test('a volume that has grown is made use of, and metrics say how full it is',
 
 t.test('a volume goes to another node when its own has died', async (t) => {
   await agent.kill();
-  await apply(consumer('second', server.name));
+  await server.apply(...consumer('second', server.name));
   const refusals = (): Promise<string> =>
     get('events --field-selector=reason=FailedAttachVolume', '{.items[*].message}');
   await eventually('the pod is told what keeps it', async () => (await refusals()) !== '');
@@ -173,7 +172,7 @@ t.test('a pod starts with an inline volume alone', async () => {
     },
     volumes: [{ name: 'data', csi: { driver: driverName } }],
   });
-  await apply({ apiVersion: 'v1', kind: 'Pod', ...last });
+  await server.apply(last);
   await server.kubectl(['wait', 'pod/last', '--for=condition=Ready', '--timeout=60s']);
 });
 

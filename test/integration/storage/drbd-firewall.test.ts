@@ -17,14 +17,8 @@ const families = [
 /** A refusal is an answer too. */
 async function isAnswered(from: 'node' | 'peer' | 'pod', address: string, to = port): Promise<boolean> {
   const enter = from === 'node' ? ['--setuid=65534'] : [`--net=/run/netns/${from}`];
-  const { code } = await runCommand('nsenter', [
-    ...enter,
-    'timeout',
-    '4',
-    'bash',
-    '-c',
-    `: </dev/tcp/${address}/${to}`,
-  ]);
+  const connect = ['timeout', '4', 'bash', '-c', `: </dev/tcp/${address}/${to}`];
+  const { code } = await runCommand('nsenter', [...enter, ...connect]);
   return code !== 124;
 }
 

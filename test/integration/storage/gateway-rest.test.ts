@@ -44,14 +44,8 @@ const quirks: Record<string, Quirk> = {
     !call.query.has('moved') && answer(call, call.method === 'GET' ? 302 : 308, '', { location: '?moved' }),
   'lists only names, and streams its config': (call, files) => {
     if (call.method === 'GET' && call.path === '/config') return call.response.writeHead(200).end(files.get('/config'));
-    return (
-      call.path.endsWith('/') &&
-      answer(
-        call,
-        200,
-        namesBelow(files, call.path).map((name) => basename(name)),
-      )
-    );
+    const names = namesBelow(files, call.path).map((name) => basename(name));
+    return call.path.endsWith('/') && answer(call, 200, names);
   },
 };
 

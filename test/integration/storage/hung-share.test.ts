@@ -3,6 +3,7 @@ import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { mountShare, waitingThreads } from '../../harness/share.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { demoPod } from '../balsactl/why/manifests.ts';
 
 /** A node with 20 volumes on a share that stops answering. */
 requireRoot();
@@ -31,13 +32,7 @@ const claimed = (name: string) => ({ name, persistentVolumeClaim: { claimName: n
 
 function podMounting(name: string, volumes: { name: string }[], subPath?: string): object {
   const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/mnt/${name}`, subPath }));
-  const containers = [{ name: 'main', image: 'balsa.local/demo:v1', volumeMounts }];
-  return {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { name },
-    spec: { terminationGracePeriodSeconds: 1, volumes, containers },
-  };
+  return demoPod(name, { volumes, container: { volumeMounts } });
 }
 
 const ready = (...pods: string[]) => node.kubectl(['wait', '--for=condition=Ready', '--timeout=100s', 'pod', ...pods]);

@@ -5,7 +5,8 @@ import t, { type Test } from 'tap';
 import { eventuallyMatches, eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { mountImageOf } from '../../../daemon/volumes/directories/node/image.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { localPathClass } from '../../harness/volumes.ts';
+import { claim, localPathClass } from '../../harness/volumes.ts';
+import { demoPod } from '../balsactl/why/manifests.ts';
 
 /** A node whose disks come and go. `local-path-guard.test.ts` has every way to lose a volume. */
 requireRoot();
@@ -24,17 +25,13 @@ const storageClass = localPathClass('disk', { path: mountPoint });
 
 function workload(name: string, storageClassName: string, volumeType = 'hostPath', subPath = ''): object[] {
   const container = {
-    name: 'c',
-    image: 'balsa.local/demo:v1',
     command: ['sh', '-c', 'until [ -e /tmp/stop ]; do sleep 0.2; done'],
     volumeMounts: [{ name: 'data', mountPath: '/data', subPath }],
   };
-  const claim = { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: name } }];
-  const pod = { terminationGracePeriodSeconds: 0, containers: [container], volumes };
   return [
-    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name, annotations: { volumeType } }, spec: claim },
-    { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: pod },
+    claim(name, { storageClassName, annotations: { volumeType } }),
+    demoPod(name, { terminationGracePeriodSeconds: 0, container, volumes }),
   ];
 }
 

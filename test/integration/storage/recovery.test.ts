@@ -19,6 +19,7 @@ const [server, agent, spare] = createTestNodes(t, 3);
 const repository = join(spare.directory, 'repository');
 const password = 'the-users-password';
 createRepository(repository, password);
+const opened = { location: repository, password, env: {} };
 
 /** The agent's restic records its environment and its arguments. */
 const resticCalls = join(agent.directory, 'restic-calls');
@@ -77,13 +78,10 @@ await t.test('volumes and the cluster are backed up', options, async () => {
 });
 
 await t.test("an agent restores a server's backup, and never has the cluster's keys", options, async (t) => {
-  const [ofServer] = await listBackups({ location: repository, password, env: {} }, { claim: 'db' });
-  const { metadata, spec } = claim('copy');
-  await server.apply({
-    ...claim('copy'),
-    metadata: { ...metadata, annotations: { 'volume.kubernetes.io/selected-node': agent.name } },
-    spec: { ...spec, dataSourceRef: { apiGroup: 'balsa.io', kind: 'VolumeBackup', name: ofServer.id } },
-  });
+  const [ofServer] = await listBackups(opened, { claim: 'db' });
+  const annotations = { 'volume.kubernetes.io/selected-node': agent.name };
+  const dataSourceRef = { apiGroup: 'balsa.io', kind: 'VolumeBackup', name: ofServer.id };
+  await server.apply(claim('copy', { annotations, dataSourceRef }));
   const restored = async () => readFileSync(join((await volumeOf(server, 'copy')).path, 'data'), 'utf8');
   t.equal(await eventually('the copy has its files', restored, 180_000, 500), 'db\n');
   t.equal((await volumeOf(server, 'copy')).node, agent.name);
@@ -99,10 +97,7 @@ await t.test("an agent restores a server's backup, and never has the cluster's k
   const url = `https://node:${token}@${server.namespace.address}:6443/balsa-backup-gateway/config`;
   t.match(await agent.namespace.exec(['curl', '-sk', '--noproxy', '*', url]), /no backup or restore in flight/);
 
-  const [{ storedIn, storedAs, path }] = await listBackups(
-    { location: repository, password, env: {} },
-    { claim: 'files' },
-  );
+  const [{ storedIn, storedAs, path }] = await listBackups(opened, { claim: 'files' });
   t.match(await restic(join(repository, storedIn), password, 'dump', storedAs, `${path}/data`), { stdout: 'files\n' });
 });
 
@@ -162,19 +157,12 @@ await t.test('one command restores the cluster on another machine', options, asy
 
 await t.test("a lost node's volumes are restored, and its copy is kept until it is removed", options, async (t) => {
   const old = await volumeOf(spare, 'files');
-  const order = ['volume', 'restore', `--from-node=${agent.name}`, `--to=${spare.name}`];
-  const whileReady = await spare.balsactl(
-    'volume',
-    'restore',
-    `--from-node=${spare.name}`,
-    `--to=${agent.name}`,
-    '--yes',
-  );
-  t.match(whileReady, { code: 1, stderr: /is Ready/ });
+  const order = (from: TestNode, to: TestNode) => ['volume', 'restore', `--from-node=${from.name}`, `--to=${to.name}`];
+  t.match(await spare.balsactl(...order(spare, agent), '--yes'), { code: 1, stderr: /is Ready/ });
   await agent.kill();
   await spare.kubectl(['delete', 'node', agent.name]);
   t.match(
-    await succeeds(spare, ...order, '--yes'),
+    await succeeds(spare, ...order(agent, spare), '--yes'),
     /files +\w{8} +\w+ +\w+\n.*cache is not restored: it has no backup/s,
   );
   t.equal(await inVolume(spare, 'files', readData), 'files\n1\n');

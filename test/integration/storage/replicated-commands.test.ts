@@ -11,6 +11,7 @@ import {
 import { copyReportPrefix, drbdAnnotation } from '../../../daemon/volumes/replication/rules/report.ts';
 import { afterTransition, type NodeTransitionName } from '../../../daemon/volumes/replication/rules/transitions.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { claim } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(300_000);
@@ -27,22 +28,12 @@ const size = { storage: '1Gi' };
 const common = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
 await server.apply(
   withReplication(localPathObject({ ...copyOn('a'), volume: 'pvc-1' }, { ...common, capacity: size }), record),
-  {
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata: { name: 'db' },
-    spec: { ...common, volumeName: 'pvc-1', resources: { requests: size } },
-  },
+  claim('db', { ...common, volumeName: 'pvc-1' }),
 );
 
 // Unlike a kubelet, kubectl reads a status before it patches it.
-await server.kubectl([
-  'create',
-  'clusterrole',
-  'status',
-  '--verb=get',
-  '--resource=nodes/status,pv/status,pods/status',
-]);
+const statuses = 'nodes/status,pv/status,pods/status';
+await server.kubectl(['create', 'clusterrole', 'status', '--verb=get', `--resource=${statuses}`]);
 await server.kubectl(['create', 'clusterrolebinding', 'status', '--clusterrole=status', '--group=system:nodes']);
 
 const read = async () => JSON.parse(await server.kubectl(['get', 'pv', 'pvc-1', '-o', 'json']));
@@ -110,7 +101,7 @@ await t.test('a move to the standby ends when the primary has handed over', asyn
 await t.test('a drain and an eviction wait while the other copy is behind', async (t) => {
   await makeTransition('b', 'outdatePeer');
   const volumes = [{ name: 'db', persistentVolumeClaim: { claimName: 'db' } }];
-  await server.apply({ apiVersion: 'v1', kind: 'Pod', ...pod('db', { nodeName: 'b', volumes }) });
+  await server.apply(pod('db', { nodeName: 'b', volumes }));
   await patchAs('b', 'pod/db', { status: { phase: 'Running' } });
   const field = (object: string, path: string) => server.kubectl(['get', object, '-o', `jsonpath={${path}}`]);
 

@@ -3,8 +3,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { write } from '../../harness/files.ts';
 import { builtPrograms, createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { claim } from '../../harness/volumes.ts';
+import { demoPod, service, statefulSet } from '../balsactl/why/manifests.ts';
 
 /** Volumes that are made for claims: written, kept from pod to pod, and taken away with the claim. */
 requireRoot();
@@ -12,44 +14,23 @@ t.setTimeout(480_000);
 
 const node = createTestNode(t);
 
-const manifest = `
-apiVersion: v1
-kind: Service
-metadata: { name: db }
-spec: { clusterIP: None, selector: { app: db }, ports: [{ port: 80 }] }
----
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: { name: db }
-spec:
-  serviceName: db
-  replicas: 2
-  selector: { matchLabels: { app: db } }
-  template:
-    metadata: { labels: { app: db } }
-    spec:
-      terminationGracePeriodSeconds: 1
-      containers:
-        - name: main
-          image: balsa.local/demo:v1
-          volumeMounts: [{ name: data, mountPath: /data }]
-  volumeClaimTemplates:
-    - metadata: { name: data }
-      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
-`;
+const dataMount = { name: 'data', mountPath: '/data' };
 
 await t.test('a StatefulSet whose pods have volumes of their own', async (t) => {
   t.setTimeout(360_000);
   await node.start();
-  await node.apply(manifest);
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claim('data').spec }];
+  await node.apply(
+    service('db', { clusterIP: 'None' }),
+    statefulSet(
+      'db',
+      { container: { volumeMounts: [dataMount] } },
+      { serviceName: 'db', replicas: 2, volumeClaimTemplates },
+    ),
+  );
   await node.kubectl(['rollout', 'status', 'statefulset/db', '--timeout=90s']);
-  const claims = await node.kubectl([
-    'get',
-    'pvc',
-    '-o',
-    'jsonpath={.items[*].status.phase} {.items[*].spec.storageClassName}',
-  ]);
-  t.equal(claims, 'Bound Bound local-path local-path');
+  const columns = 'jsonpath={.items[*].status.phase} {.items[*].spec.storageClassName}';
+  t.equal(await node.kubectl(['get', 'pvc', '-o', columns]), 'Bound Bound local-path local-path');
   const directory = await node.kubectl(['get', 'pv', '-o', 'jsonpath={.items[0].spec.local.path}']);
   t.ok(existsSync(directory), 'the volume is a directory of the node');
   t.match(directory, /\/pvc-[0-9a-f-]+_default_data-db-[01]$/);
@@ -64,29 +45,16 @@ await t.test('a StatefulSet whose pods have volumes of their own', async (t) => 
   await eventually('nothing is remembered of them', () => readdirSync(records).length === 0);
 });
 
-const writer = (name: string, volumeMounts: object[] = [{ name: 'data', mountPath: '/data' }]): string =>
-  [
-    claim(name),
-    {
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: { name },
-      spec: {
-        terminationGracePeriodSeconds: 1,
-        containers: [{ name: 'c', image: 'balsa.local/demo:v1', volumeMounts }],
-        volumes: [
-          { name: 'data', persistentVolumeClaim: { claimName: name } },
-          { name: 'scratch', emptyDir: {} },
-        ],
-      },
-    },
-  ]
-    .map((object) => JSON.stringify(object))
-    .join('\n');
-
 /** Runs a pod that writes /data/file; returns its volume and that volume's directory. */
-async function written(name: string, volumeMounts?: object[]): Promise<{ volume: string; directory: string }> {
-  await node.kubectl(['create', '-f', '-'], { input: writer(name, volumeMounts) });
+async function written(
+  name: string,
+  volumeMounts: object[] = [dataMount],
+): Promise<{ volume: string; directory: string }> {
+  const volumes = [
+    { name: 'data', persistentVolumeClaim: { claimName: name } },
+    { name: 'scratch', emptyDir: {} },
+  ];
+  await node.apply(claim(name), demoPod(name, { container: { name: 'c', volumeMounts }, volumes }));
   await node.kubectl(['wait', '--for=condition=Ready', `pod/${name}`, '--timeout=90s']);
   await node.kubectl(['exec', name, '--', 'sh', '-c', 'echo precious > /data/file']);
   const volume = await node.kubectl(['get', 'pvc', name, '-o', 'jsonpath={.spec.volumeName}']);
@@ -150,10 +118,7 @@ await t.test('--clean names volumes and files, asks on a terminal, and keeps the
     'plugins/policy.ts',
     'snapshots/mine',
   ];
-  for (const path of own.map((each) => join(node.dataDir, each))) {
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, 'mine');
-  }
+  for (const path of own) write(join(node.dataDir, path), 'mine');
   const onTerminal = (answer: string) => {
     const command = [...builtPrograms.balsad, '--clean', `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`];
     const [program, args] = node.namespace.enter(['script', '-qec', command.join(' '), '/dev/null']);

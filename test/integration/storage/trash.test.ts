@@ -3,9 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
-import { eventually, requireRoot, TestNode } from '../../harness/test-node.ts';
+import { eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import {
   claim,
   deploymentWithClaim,
@@ -16,22 +17,15 @@ import {
   volumeOf,
   writeOddFiles,
 } from '../../harness/volumes.ts';
-import { serverAndHiddenAgent } from '../network/matrix/nat-networks.ts';
-import { Topology } from '../network/matrix/topology.ts';
+import { createServerAndHiddenAgent } from '../network/matrix/nat-networks.ts';
 
 requireRoot();
 t.setTimeout(900_000);
 
-const topology = new Topology();
-const machines = serverAndHiddenAgent(topology);
-const [server, agent] = machines.map(({ host, flags, programs }) => new TestNode(host, flags, programs));
-t.teardown(async () => {
-  await Promise.all([server.destroy(), agent.destroy()]);
-  topology.destroy();
-});
+const { server, agent, joinAddress } = createServerAndHiddenAgent(t);
 const smallDisk = mountFileSystem(t, 'ext4', 64);
 await server.start(180_000, ['--disable=ingress']);
-agent.configure(`--join=${machines[1].join}`, `--token=${await server.createToken()}`);
+agent.configure(`--join=${joinAddress}`, `--token=${await server.createToken()}`);
 await agent.start(180_000);
 
 const balsactl = server.balsactlOutput;
@@ -154,15 +148,8 @@ await t.test("a namespace's next user gets nothing of the last one's", async (t)
 
   await server.kubectl(['create', 'namespace', 'team']);
   await server.kubectl(['create', 'serviceaccount', 'eve', '-n', 'team']);
-  await server.kubectl([
-    'create',
-    'rolebinding',
-    'eve',
-    '-n',
-    'team',
-    '--clusterrole=admin',
-    '--serviceaccount=team:eve',
-  ]);
+  const binding = ['--clusterrole=admin', '--serviceaccount=team:eve'];
+  await server.kubectl(['create', 'rolebinding', 'eve', '-n', 'team', ...binding]);
   const config = JSON.parse(await server.kubectl(['config', 'view', '--raw', '-o', 'json']));
   config.users[0].user = { token: (await server.kubectl(['create', 'token', 'eve', '-n', 'team'])).trim() };
   const kubeconfig = join(server.directory, 'eve.kubeconfig');
@@ -177,11 +164,7 @@ await t.test("a namespace's next user gets nothing of the last one's", async (t)
     inTeam(claim('guess', { dataSourceRef, annotations: { 'volume.kubernetes.io/selected-node': entry.node } })),
   );
   const events = () => server.kubectl(['get', 'events', '-n', 'team', '--field-selector=reason=RestoreFailed']);
-  await eventually(
-    'the guess is refused',
-    async () => /has no entry \w+ of this namespace/.test(await events()),
-    60_000,
-  );
+  await eventuallyMatches(t, events, /has no entry \w+ of this namespace/);
   await server.kubectl(['delete', 'pvc', 'guess', '-n', 'team']);
 
   await balsactl('volume', 'restore', 'notes', '-n', 'team', '--into', 'notes');

@@ -279,12 +279,8 @@ await t.test('the claims of a pod are restored together', async (t) => {
       await write(4);
       const id = await backUp();
       const snapshots = join(repository, 'snapshots');
-      rmSync(
-        join(
-          snapshots,
-          readdirSync(snapshots).find((name) => name.startsWith(id)),
-        ),
-      );
+      const record = readdirSync(snapshots).find((name) => name.startsWith(id));
+      rmSync(join(snapshots, record));
       await node.kubectl(['delete', 'deployment/table', 'pvc/wal']);
       await node.apply(deployment);
       const refused = await node.balsactl('volume', 'restore', 'table', '--yes');

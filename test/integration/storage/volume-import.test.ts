@@ -156,14 +156,7 @@ t.test('volumes are filled from the directories of another cluster', async (t) =
       'r.test/used': 'pulled',
       'r.test/stale': 'pulled',
     });
-    await node.kubectl([
-      '--namespace=kube-public',
-      'create',
-      'deployment',
-      'idle',
-      '--replicas=0',
-      '--image=r.test/used:1',
-    ]);
+    await node.kubectl(['-n=kube-public', 'create', 'deployment', 'idle', '--replicas=0', '--image=r.test/used:1']);
     process.env['K3S_DATA_DIR'] = dataDir;
     t.teardown(() => delete process.env['K3S_DATA_DIR']);
     const manifest = manifestOf(join(dataDir, 'agent'));

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { sh } from '../../harness/commands.ts';
-import { eventually, requireRoot, TestNode } from '../../harness/test-node.ts';
+import { eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import {
   claim,
   deploymentWithClaim,
@@ -13,8 +13,7 @@ import {
   volumeOf,
   writeOddFiles,
 } from '../../harness/volumes.ts';
-import { serverAndHiddenAgent } from '../network/matrix/nat-networks.ts';
-import { Topology } from '../network/matrix/topology.ts';
+import { createServerAndHiddenAgent } from '../network/matrix/nat-networks.ts';
 
 requireRoot();
 t.setTimeout(600_000);
@@ -26,16 +25,10 @@ printf %08d $n > last; touch -t 200001010000 last`;
 
 t.test('volumes move between a server and an agent behind NAT', async (t) => {
   t.setTimeout(600_000);
-  const topology = new Topology();
-  const machines = serverAndHiddenAgent(topology);
-  const [server, agent] = machines.map(({ host, flags, programs }) => new TestNode(host, flags, programs));
-  t.teardown(async () => {
-    await Promise.all([server.destroy(), agent.destroy()]);
-    topology.destroy();
-  });
+  const { server, agent, joinAddress } = createServerAndHiddenAgent(t);
   const agentDisk = mountFileSystem(t, 'ext4', 64, join(agent.dataDir, 'local-path'));
   await server.start(180_000);
-  agent.configure(`--join=${machines[1].join}`, `--token=${await server.createToken()}`);
+  agent.configure(`--join=${joinAddress}`, `--token=${await server.createToken()}`);
 
   await server.apply(
     claim('db', { annotations: { volumeType: 'local' } }),

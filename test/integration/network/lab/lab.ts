@@ -1,6 +1,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import type { Teardown } from '../../../harness/test-node.ts';
 
 export interface Reply {
   /** Who answered. */
@@ -41,6 +42,8 @@ export function run(command: string, ...args: string[]): string {
   return execFileSync(command, args, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], maxBuffer: 1 << 28 });
 }
 
+export const sh = (script: string): string => run('sh', '-ec', script);
+
 /** A process in a namespace; without one, in the namespace of the test. */
 export class Agent {
   readonly name: string;
@@ -54,6 +57,13 @@ export class Agent {
     const child = spawn(full[0]!, full.slice(1), { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     const agent = new Agent(name, child);
     await once(child, 'message');
+    return agent;
+  }
+
+  /** Starts one that runs until the test ends. */
+  static async startFor(t: Teardown, name: string, namespace?: string): Promise<Agent> {
+    const agent = await Agent.start(name, namespace);
+    t.teardown(() => agent.stop());
     return agent;
   }
 
@@ -162,15 +172,15 @@ export class Lab {
   }
 
   static async create(podCount: number): Promise<Lab> {
-    run('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding');
-    run('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet');
+    sh('echo 1 > /proc/sys/net/ipv4/ip_forward; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding');
+    sh('echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet');
     run('ip', 'netns', 'add', 'bn-outside');
     run('ip', 'link', 'add', 'uplink', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', 'bn-outside');
     run('ip', 'address', 'add', `${nodeIp}/24`, 'dev', 'uplink');
     run('ip', 'address', 'add', `${nodeIp6}/64`, 'dev', 'uplink', 'nodad');
     run('ip', 'link', 'set', 'uplink', 'up');
     // The client is also where the default route leads: without this it would be told to talk to itself.
-    run('sh', '-c', 'for f in /proc/sys/net/ipv4/conf/*/send_redirects; do echo 0 > $f; done');
+    sh('for f in /proc/sys/net/ipv4/conf/*/send_redirects; do echo 0 > $f; done');
     run('ip', 'route', 'add', 'default', 'via', outsideIp);
     run('ip', '-6', 'route', 'add', 'default', 'via', '2001:db8::100');
     const outside = (...args: string[]) => run('ip', '-n', 'bn-outside', ...args);

@@ -9,10 +9,7 @@ import { cniBinDir } from './cni.ts';
 
 const [, , all = '[]', nodeName = '', directory = ''] = process.argv;
 const client = new FakeClient();
-for (const node of JSON.parse(all) as Node[]) {
-  const created = await client.create(nodes, node);
-  await client.update(nodes, { ...created, status: node.status! }, { subresource: 'status' });
-}
+client.seed(nodes, ...(JSON.parse(all) as Node[]));
 const network = await startNetwork({
   client,
   nodeName,

@@ -10,12 +10,36 @@ import type { RuleBackend, ServiceRules } from '../../../../daemon/proxy/service
 import { forgetStaleConnections } from '../../../../daemon/proxy/stale-connections.ts';
 import { UnansweredConnections } from '../../../../daemon/proxy/unanswered-connections.ts';
 import { rulesOf, type ServiceFixture } from './fixtures.ts';
-import { Agent, enoughToMeetAll, Lab, nodeIp, outsideIp, podCidr, run } from './lab.ts';
+import { Agent, enoughToMeetAll, Lab, nodeIp, outsideIp, podCidr, run, sh } from './lab.ts';
 
 const none: ServiceRules = { ports: new Map() };
 
 const web: ServiceFixture = { name: 'web', spec: { clusterIP: '10.96.1.1' }, pods: [0, 1, 2] };
+const webWith = (spec: object, more: Partial<ServiceFixture> = {}) => ({
+  ...web,
+  spec: { ...web.spec, ...spec },
+  ...more,
+});
+const nodePort = { type: 'NodePort', ports: [{ port: 80, nodePort: 30080 }] };
+const loadBalancerIps = ['198.51.100.8'];
 const all = ['pod0', 'pod1', 'pod2'];
+
+/** Asks `web` without a pause. Returns a function that ends that, and yields the replies that were not its pods'. */
+function keepAsking(client: Agent): () => Promise<string[]> {
+  let isAsking = true;
+  const failures: string[] = [];
+  const asked = (async () => {
+    while (isAsking) {
+      const replies = await client.whoAnswers('10.96.1.1', 80, 4);
+      failures.push(...replies.filter((name) => !all.includes(name)));
+    }
+    return failures;
+  })();
+  return () => {
+    isAsking = false;
+    return asked;
+  };
+}
 
 interface Contract {
   readonly lab: Lab;
@@ -69,44 +93,26 @@ export async function proxyContract(
 
   await t.test('no connection is lost while other Services come and go', async (t) => {
     await apply(web);
-    let asking = true;
-    const asked = (async () => {
-      const replies: string[] = [];
-      while (asking) replies.push(...(await pod1!.whoAnswers('10.96.1.1', 80, 4)));
-      return new Set(replies);
-    })();
+    const stopAsking = keepAsking(pod1!);
     for (let round = 0; round < 30; round++) {
       const others = Array.from({ length: round % 7 }, (_, index): ServiceFixture => {
         return { name: `other${index}`, spec: { clusterIP: `10.96.2.${index + 1}` }, pods: [(round + index) % 3] };
       });
       await apply({ ...web, pods: round % 2 === 0 ? [0, 1, 2] : [0, 2] }, ...others);
     }
-    asking = false;
-    t.same(
-      [...(await asked)].filter((name) => !all.includes(name)),
-      [],
-    );
+    t.same(await stopAsking(), []);
   });
 
   await t.test(
     'a restarted proxy takes over without losing a connection, and removes what is no longer wanted',
     async (t) => {
       await apply(web, { name: 'old', spec: { clusterIP: '10.96.1.9' }, pods: [0] });
-      let asking = true;
-      const asked = (async () => {
-        const replies: string[] = [];
-        while (asking) replies.push(...(await pod1!.whoAnswers('10.96.1.1', 80, 4)));
-        return new Set(replies);
-      })();
+      const stopAsking = keepAsking(pod1!);
       for (let round = 0; round < 3; round++) {
         backend = await create();
         t.ok((await apply(web)).full);
       }
-      asking = false;
-      t.same(
-        [...(await asked)].filter((name) => !all.includes(name)),
-        [],
-      );
+      t.same(await stopAsking(), []);
       t.ok((await lab.node.request('10.96.1.9', 80, { timeout: 300 })).error);
     },
   );
@@ -144,7 +150,7 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
   });
 
   await t.test('a node port answers on all addresses of the node, localhost included', async (t) => {
-    await apply({ ...web, spec: { ...web.spec, type: 'NodePort', ports: [{ port: 80, nodePort: 30080 }] } });
+    await apply(webWith(nodePort));
     t.same(await lab.outside.whoAnswers(nodeIp, 30080), all);
     t.same(await lab.node.whoAnswers(nodeIp, 30080), all);
     if (seesLocalhost) t.same(await lab.node.whoAnswers('127.0.0.1', 30080), all);
@@ -157,8 +163,7 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
     const inOutside = (command: string) => run('ip', 'netns', 'exec', 'bn-outside', 'sh', '-c', command);
     inOutside('echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet');
     inOutside(`ip route replace ${address} via ${nodeIp} src ${outsideIp} table local`);
-    const agent = await Agent.start('local');
-    t.teardown(() => agent.stop());
+    const agent = await Agent.startFor(t, 'local');
     await agent.listen(9099, 'TCP', address);
     await apply(web);
     t.has(await lab.node.request(address, 9099), { name: 'local' });
@@ -176,11 +181,7 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
   });
 
   await t.test('without endpoints connections are refused at once', async (t) => {
-    await apply({
-      ...web,
-      pods: [],
-      spec: { ...web.spec, type: 'NodePort', ports: [{ port: 80, nodePort: 30080 }], externalIPs: ['198.51.100.7'] },
-    });
+    await apply(webWith({ ...nodePort, externalIPs: ['198.51.100.7'] }, { pods: [] }));
     for (const agent of [lab.node, pod0!, lab.outside]) {
       t.same(await agent.request('10.96.1.1', 80), { error: 'ECONNREFUSED' }, `cluster IP from ${agent.name}`);
       t.same(await agent.request(nodeIp, 30080), { error: 'ECONNREFUSED' }, `node port from ${agent.name}`);
@@ -189,11 +190,7 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
   });
 
   await t.test('external and load balancer IPs are answered', async (t) => {
-    await apply({
-      ...web,
-      loadBalancerIps: ['198.51.100.8'],
-      spec: { ...web.spec, type: 'LoadBalancer', externalIPs: ['198.51.100.7'] },
-    });
+    await apply(webWith({ type: 'LoadBalancer', externalIPs: ['198.51.100.7'] }, { loadBalancerIps }));
     for (const ip of ['198.51.100.7', '198.51.100.8']) {
       t.same(await lab.outside.whoAnswers(ip, 80), all);
       t.same(await lab.node.whoAnswers(ip, 80), all);
@@ -202,17 +199,19 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
   });
 
   await t.test('loadBalancerSourceRanges keep others out', async (t) => {
-    await apply({
-      ...web,
-      loadBalancerIps: ['198.51.100.8'],
-      spec: { ...web.spec, type: 'LoadBalancer', loadBalancerSourceRanges: ['192.0.2.100/31', '192.0.2.100/32'] },
-    });
+    await apply(
+      webWith(
+        { type: 'LoadBalancer', loadBalancerSourceRanges: ['192.0.2.100/31', '192.0.2.100/32'] },
+        { loadBalancerIps },
+      ),
+    );
     t.same(await lab.outside.whoAnswers('198.51.100.8', 80), all);
-    await apply({
-      ...web,
-      loadBalancerIps: ['198.51.100.8'],
-      spec: { ...web.spec, type: 'LoadBalancer', loadBalancerSourceRanges: ['192.0.2.101/32', '203.0.113.0/24'] },
-    });
+    await apply(
+      webWith(
+        { type: 'LoadBalancer', loadBalancerSourceRanges: ['192.0.2.101/32', '203.0.113.0/24'] },
+        { loadBalancerIps },
+      ),
+    );
     t.same(await lab.outside.request('198.51.100.8', 80, { timeout: 300 }), { error: 'timeout' });
     t.ok((await lab.outside.request('198.51.100.8', 80, { localAddress: '192.0.2.101' })).name);
     t.ok((await lab.outside.request('10.96.1.1', 80)).name, 'only the load balancer is restricted');
@@ -249,16 +248,8 @@ async function addressContract(t: Test, { lab, apply, seesLocalhost }: Contract)
 async function endpointChoiceContract(t: Test, { lab, apply }: Contract): Promise<void> {
   const [pod0] = lab.pods;
   await t.test('clients keep their endpoint under ClientIP affinity, for as long as it is there', async (t) => {
-    const sticky: ServiceFixture = {
-      ...web,
-      spec: {
-        ...web.spec,
-        type: 'NodePort',
-        ports: [{ port: 80, nodePort: 30080 }],
-        sessionAffinity: 'ClientIP',
-        sessionAffinityConfig: { clientIP: { timeoutSeconds: 60 } },
-      },
-    };
+    const sessionAffinityConfig = { clientIP: { timeoutSeconds: 60 } };
+    const sticky = webWith({ ...nodePort, sessionAffinity: 'ClientIP', sessionAffinityConfig });
     await apply(sticky);
     for (const agent of [lab.node, pod0!, lab.outside]) {
       await agent.request('10.96.1.1', 80);
@@ -277,32 +268,18 @@ async function endpointChoiceContract(t: Test, { lab, apply }: Contract): Promis
   });
 
   await t.test('externalTrafficPolicy Local uses endpoints of this node and keeps the client address', async (t) => {
-    const local: ServiceFixture = {
-      ...web,
-      remote: [1, 2],
-      loadBalancerIps: ['198.51.100.8'],
-      spec: {
-        ...web.spec,
-        type: 'LoadBalancer',
-        ports: [{ port: 80, nodePort: 30080 }],
-        externalTrafficPolicy: 'Local',
-      },
-    };
+    const spec = { ...nodePort, type: 'LoadBalancer', externalTrafficPolicy: 'Local' };
+    const local = webWith(spec, { remote: [1, 2], loadBalancerIps });
+    const frontends = Object.entries({ [nodeIp]: 30080, '198.51.100.8': 80 });
     await apply(local);
-    for (const [ip, port] of [
-      [nodeIp, 30080],
-      ['198.51.100.8', 80],
-    ] as const) {
+    for (const [ip, port] of frontends) {
       t.same(await lab.outside.whoAnswers(ip, port, 8), ['pod0']);
       t.equal((await lab.outside.request(ip, port)).client, outsideIp);
       t.same(await pod0!.whoAnswers(ip, port), all, 'pods use all endpoints');
       t.same(await lab.node.whoAnswers(ip, port), all, 'so does the node');
     }
     await apply({ ...local, pods: [1, 2] });
-    for (const [ip, port] of [
-      [nodeIp, 30080],
-      ['198.51.100.8', 80],
-    ] as const) {
+    for (const [ip, port] of frontends) {
       t.same(await lab.outside.request(ip, port, { timeout: 300 }), { error: 'timeout' }, 'no local endpoint: dropped');
       t.same(await pod0!.whoAnswers(ip, port), ['pod1', 'pod2']);
     }
@@ -318,15 +295,8 @@ async function endpointChoiceContract(t: Test, { lab, apply }: Contract): Promis
   });
 
   await t.test('UDP: spread over endpoints, and a client does not stay with one that is gone', async (t) => {
-    const dns: ServiceFixture = {
-      name: 'dns',
-      spec: {
-        clusterIP: '10.96.1.3',
-        ports: [{ name: 'dns', port: 53, protocol: 'UDP', nodePort: 30053 }],
-        type: 'NodePort',
-      },
-      pods: [0, 1, 2],
-    };
+    const ports = [{ name: 'dns', port: 53, protocol: 'UDP', nodePort: 30053 }];
+    const dns = webWith({ clusterIP: '10.96.1.3', ports, type: 'NodePort' }, { name: 'dns' });
     await apply(dns);
     const udp = { protocol: 'UDP' } as const;
     t.same(await lab.node.whoAnswers('10.96.1.3', 53, enoughToMeetAll, udp), all);
@@ -391,12 +361,7 @@ async function changeContract(t: Test, { lab, apply }: Contract): Promise<void> 
 async function hostContract(t: Test, { lab, apply, mode }: Contract, netlink: Netlink): Promise<void> {
   await t.test('NetworkPolicies hold for connections through a Service', async (t) => {
     const pods = [0, 1, 2].map((index) =>
-      pod(
-        `pod${index}`,
-        { nodeName: 'node0' },
-        { namespace: 'default', labels: { index: `${index}` } },
-        { podIP: Lab.podIp(index) },
-      ),
+      pod(`pod${index}`, { nodeName: 'node0' }, { labels: { index: `${index}` } }, { podIP: Lab.podIp(index) }),
     );
     const only = (index: number) => ({ podSelector: { matchLabels: { index: `${index}` } } });
     const table = new PolicyTable(netlink, 'ip');
@@ -438,23 +403,22 @@ async function hostContract(t: Test, { lab, apply, mode }: Contract, netlink: Ne
   });
 
   await t.test("a host port does not take a node port's traffic", async (t) => {
-    const spec = { ...web.spec, type: 'NodePort', ports: [{ port: 80, nodePort: 30080 }] };
+    const spec = { ...web.spec, ...nodePort };
     await apply({ ...web, spec, pods: [0] });
 
     // portmap appends its rule to the table of iptables. Without that table, a chain of the same priority stands for it.
     const target = `${Lab.podIp(2)}:8080`;
-    const sh = (script: string): void => void run('sh', '-c', script);
     const program = ['iptables-nft', 'iptables-legacy'].find(
       (name) => mode === 'iptables' && run(`${name}-save`).includes('KUBE-NODEPORTS'),
     );
     if (program === undefined) {
       const rule = `tcp dport 30080 dnat to ${target}`;
       run('nft', `table ip host-port { chain in { type nat hook prerouting priority -100; ${rule}; }; }`);
-      t.teardown(() => sh('nft delete table ip host-port'));
+      t.teardown(() => void sh('nft delete table ip host-port'));
     } else {
       const rule = `PREROUTING -p tcp --dport 30080 -j DNAT --to-destination ${target}`;
       sh(`${program} -t nat -A ${rule}`);
-      t.teardown(() => sh(`${program} -t nat -D ${rule}`));
+      t.teardown(() => void sh(`${program} -t nat -D ${rule}`));
     }
     t.has(await lab.outside.request(nodeIp, 30080), { name: 'pod0' });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { eventually, kubectls } from '../../../harness/test-node.ts';
+import { object } from '../../balsactl/why/manifests.ts';
 import { ask, type Cluster, curl, type EchoPod } from './cluster.ts';
 import { ipv6Of } from './topology.ts';
 
@@ -43,13 +44,6 @@ async function expectIngressFromPodRange(pods: readonly EchoPod[]): Promise<void
     }
   }
 }
-
-const object = (apiVersion: string, kind: string, name: string, fields: object) => ({
-  apiVersion,
-  kind,
-  metadata: { name },
-  ...fields,
-});
 
 /** What has to work on every network, in this order. A check throws if it does not. */
 export const checks: Record<string, (cluster: Cluster) => Promise<void>> = {

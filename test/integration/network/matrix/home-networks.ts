@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { service } from '../../balsactl/why/manifests.ts';
 import { expectFields, expectText } from './checks.ts';
 import { ask, type Cluster } from './cluster.ts';
 import type { Network } from './networks.ts';
@@ -9,18 +10,10 @@ import { ipv6Of, sh } from './topology.ts';
 
 const [wanAddress, wanGateway, farServer] = ['10.77.3.2', '10.77.3.1', '10.77.2.2'];
 
-const loadBalancerFor = ({ server, pods: [{ name }] }: Cluster) =>
-  server.apply({
-    apiVersion: 'v1',
-    kind: 'Service',
-    metadata: { name: 'broker' },
-    spec: {
-      type: 'LoadBalancer',
-      selector: { app: name },
-      ports: [{ port: 1883, targetPort: 8080 }],
-      ipFamilyPolicy: 'PreferDualStack',
-    },
-  });
+function loadBalancerFor({ server, pods: [{ name }] }: Cluster): Promise<string> {
+  const spec = { type: 'LoadBalancer', selector: { app: name }, ports: [{ port: 1883, targetPort: 8080 }] };
+  return server.apply(service('broker', { ...spec, ipFamilyPolicy: 'PreferDualStack' }));
+}
 
 const expectBrokerAt = ({ topology }: Cluster, subnet: number, address: string) =>
   expectText(async () => sh(topology.subnets[subnet], `curl -gsSf -m 3 --noproxy '*' ${address}:1883`), /echo-0/);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import type { Namespace, Switch } from '../../../harness/namespace.ts';
-import { builtPrograms } from '../../../harness/test-node.ts';
+import { builtPrograms, type Teardown, TestNode } from '../../../harness/test-node.ts';
 import { kernelHasWireguard, withOwnWireguardSockets } from '../lab/wireguard.ts';
 import type { Machine, Network } from './networks.ts';
-import { sh, type Topology } from './topology.ts';
+import { sh, Topology } from './topology.ts';
 
 /** Connects a subnet to the internet under one address. Only `exposed` can be dialled, as with a cloud's 1:1 NAT. */
 function translate(site: Switch, internet: Switch, last: number, exposed?: Namespace): string {
@@ -39,12 +39,19 @@ function cloudServer(topology: Topology): { internet: Switch; server: Machine; j
   return { internet, join, server: { host, flags: [`--node-external-ip=${join}`, '--network-encryption=wireguard'] } };
 }
 
-/** A server in a cloud, and an agent that nothing can dial. */
-export function serverAndHiddenAgent(topology: Topology): Machine[] {
-  const { internet, server, join } = cloudServer(topology);
+/** A server in a cloud, and an agent that nothing can dial and that joins by `joinAddress`. Not yet started. */
+export function createServerAndHiddenAgent(t: Teardown) {
+  const topology = new Topology();
+  const cloud = cloudServer(topology);
   const site = topology.subnet('192.168.1');
-  translate(site, internet, 101);
-  return [server, { host: topology.host(site), join }].map(withWireguard);
+  translate(site, cloud.internet, 101);
+  const machines = [cloud.server, { host: topology.host(site) }].map(withWireguard);
+  const [server, agent] = machines.map(({ host, flags, programs }) => new TestNode(host, flags, programs));
+  t.teardown(async () => {
+    await Promise.all([server.destroy(), agent.destroy()]);
+    topology.destroy();
+  });
+  return { server, agent, joinAddress: cloud.join };
 }
 
 /** Networks on which a server cannot dial pods, or nodes cannot dial each other. */

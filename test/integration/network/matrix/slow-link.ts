@@ -15,13 +15,10 @@ export const slowLink: Network = {
   async build(topology) {
     const [near, far] = [topology.subnet('10.77.1'), topology.subnet('10.77.2')];
     const script = join(import.meta.dirname, 'delay-line.py');
-    const line = spawn(
-      'nsenter',
-      [`--net=/run/netns/${near.name}`, 'python3', script, 'slow', 'end', String(roundTripMs / 2000)],
-      {
-        stdio: ['pipe', 'pipe', 'inherit'],
-      },
-    );
+    const command = ['python3', script, 'slow', 'end', String(roundTripMs / 2000)];
+    const line = spawn('nsenter', [`--net=/run/netns/${near.name}`, ...command], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
     topology.onDestroy(() => line.kill());
     await once(line.stdout, 'data');
     sh(near, `ip link set end netns ${far.name} name slow`);
