@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { readPair } from '../../../daemon/pki/pki.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 
@@ -14,8 +15,16 @@ t.jobs = 1;
 const node = createTestNode(t);
 await node.start();
 
-const apply = (manifest: string, ...flags: string[]) =>
-  node.tryKubectl(['apply', '-f', '-', ...flags], { input: manifest });
+const pki = join(node.dataDir, 'pki');
+const curl = (path: string, ...args: string[]) =>
+  node.namespace.exec([
+    'curl',
+    '-sS',
+    '--cacert',
+    `${pki}/ca.crt`,
+    ...args,
+    `https://${node.namespace.address}:6443${path}`,
+  ]);
 const raw = async (
   method: string,
   path: string,
@@ -24,25 +33,11 @@ const raw = async (
 ): Promise<{ status: number; body: Record<string, unknown> }> => {
   const file = join(node.directory, 'body');
   writeFileSync(file, body);
-  const pki = join(node.dataDir, 'pki');
   const certificate = headers.some((header) => header.startsWith('authorization'))
     ? []
     : ['--cert', `${pki}/admin.crt`, '--key', `${pki}/admin.key`];
-  const shown = await node.namespace.exec([
-    'curl',
-    '-sS',
-    '-X',
-    method,
-    '--cacert',
-    `${pki}/ca.crt`,
-    ...certificate,
-    ...headers.flatMap((header) => ['-H', header]),
-    '--data-binary',
-    `@${file}`,
-    '-w',
-    '\n%{http_code}',
-    `https://${node.namespace.address}:6443${path}`,
-  ]);
+  const request = ['-X', method, ...headers.flatMap((header) => ['-H', header]), '--data-binary', `@${file}`];
+  const shown = await curl(path, ...certificate, ...request, '-w', '\n%{http_code}');
   const end = shown.lastIndexOf('\n');
   return { status: Number(shown.slice(end + 1)), body: JSON.parse(shown.slice(0, end)) as Record<string, unknown> };
 };
@@ -91,8 +86,7 @@ await t.test('bodies that are not what they should be', async (t) => {
 });
 
 await t.test('credentials that do not count', async (t) => {
-  const pki = join(node.dataDir, 'pki');
-  const authority = { cert: readFileSync(`${pki}/ca.crt`, 'utf8'), key: readFileSync(`${pki}/ca.key`, 'utf8') };
+  const authority = readPair(pki, 'ca')!;
   const admin = { commonName: 'kubernetes-admin', organizations: ['system:masters'], usages: ['client' as const] };
   const yesterday = new Date(Date.now() - 48 * 3600 * 1000);
   const stranger = await createCa('kubernetes', new Date());
@@ -104,46 +98,27 @@ await t.test('credentials that do not count', async (t) => {
     const [cert, key] = [join(node.directory, 'user.crt'), join(node.directory, 'user.key')];
     writeFileSync(cert, pair.cert);
     writeFileSync(key, pair.key);
-    const url = `https://${node.namespace.address}:6443/api/v1/namespaces/default/pods`;
-    const answer = await node.namespace.exec([
-      'curl',
-      '-sS',
-      '--cacert',
-      `${pki}/ca.crt`,
-      '--cert',
-      cert,
-      '--key',
-      key,
-      url,
-    ]);
+    const answer = await curl('/api/v1/namespaces/default/pods', '--cert', cert, '--key', key);
     t.match(JSON.parse(answer), { code: 401, reason: 'Unauthorized' }, `a certificate ${what}`);
   }
 });
 
 await t.test('kubectl tells what is wrong with a manifest', async (t) => {
-  const deployment = (spec: string): string =>
-    `apiVersion: apps/v1\nkind: Deployment\nmetadata: { name: wrong }\nspec: ${spec}\n`;
-  const unknownField = await apply(
-    deployment(
-      '{ replicaz: 1, selector: { matchLabels: { a: b } }, template: { metadata: { labels: { a: b } }, spec: { containers: [{ name: c, image: i }] } } }',
-    ),
-  );
+  const applyDeployment = (fields: object, label = 'b') => {
+    const template = { metadata: { labels: { a: label } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
+    const spec = { ...fields, selector: { matchLabels: { a: 'b' } }, template };
+    const input = JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'wrong' }, spec });
+    return node.tryKubectl(['apply', '-f', '-'], { input });
+  };
+  const unknownField = await applyDeployment({ replicaz: 1 });
   t.equal(unknownField.code, 1);
   t.match(unknownField.stderr, 'strict decoding error: unknown field "spec.replicaz"');
-  const selector = await apply(
-    deployment(
-      '{ selector: { matchLabels: { a: b } }, template: { metadata: { labels: { a: c } }, spec: { containers: [{ name: c, image: i }] } } }',
-    ),
-  );
+  const selector = await applyDeployment({}, 'c');
   t.match(
     selector.stderr,
     'The Deployment "wrong" is invalid: spec.template.metadata.labels: Invalid value: {"a":"c"}: `selector` does not match template `labels`',
   );
-  const wrongType = await apply(
-    deployment(
-      '{ replicas: many, selector: { matchLabels: { a: b } }, template: { metadata: { labels: { a: b } }, spec: { containers: [{ name: c, image: i }] } } }',
-    ),
-  );
+  const wrongType = await applyDeployment({ replicas: 'many' });
   t.equal(wrongType.code, 1);
 });
 
@@ -156,16 +131,8 @@ await t.test('an image that does not exist, a container that crashes', async (t)
   await eventually('CrashLoopBackOff', async () =>
     /crashing +0\/1 +CrashLoopBackOff +[1-9]/.test(await node.kubectl(['get', 'pods'])),
   );
-  t.equal(
-    await node.kubectl([
-      'get',
-      'pod',
-      'crashing',
-      '-o',
-      'jsonpath={.status.containerStatuses[0].lastState.terminated.exitCode}',
-    ]),
-    '3',
-  );
+  const exitCode = 'jsonpath={.status.containerStatuses[0].lastState.terminated.exitCode}';
+  t.equal(await node.kubectl(['get', 'pod', 'crashing', '-o', exitCode]), '3');
   await eventuallyMatches(
     t,
     () => node.kubectl(['describe', 'pod', 'crashing']),
@@ -180,19 +147,10 @@ await t.test('a data directory that cannot be used is one clear line at start', 
   mkdirSync(readOnly);
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'ro', 'none', readOnly]);
   t.teardown(() => execFileSync('umount', [readOnly]));
-  const refused = await node.namespace
-    .exec([
-      process.execPath,
-      'dist/balsad.js',
-      `--data-dir=${readOnly}`,
-      `--run-dir=${node.directory}/run2`,
-      '--log-level=silent',
-    ])
-    .then(
-      () => t.fail('started on a read-only directory'),
-      (error: { stderr: string }) => error.stderr,
-    );
-  t.match(refused, /^balsad: .*read-only.*\n$/i);
+  const flags = [`--data-dir=${readOnly}`, `--run-dir=${node.directory}/run2`, '--log-level=silent'];
+  await t.rejects(node.namespace.exec([process.execPath, 'dist/balsad.js', ...flags]), {
+    stderr: /^balsad: .*read-only.*\n$/i,
+  });
 
   const damaged = readdirSync(join(node.dataDir, 'store'), { recursive: true, encoding: 'utf8' }).filter((name) =>
     /MANIFEST-/.test(name),
@@ -204,9 +162,5 @@ await t.test('a data directory that cannot be used is one clear line at start', 
     chmodSync(file, 0o600);
     writeFileSync(file, Buffer.alloc(size, 0x55));
   }
-  const corrupt = await node.start().then(
-    () => '',
-    (error: Error) => error.message,
-  );
-  t.match(corrupt, /balsad: .*it is damaged.*snapshot restore/);
+  await t.rejects(node.start(), /balsad: .*it is damaged.*snapshot restore/);
 });

@@ -7,22 +7,16 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { parse } from 'yaml';
+import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 
 const [kubeconfig = '', step = '', count = ''] = process.argv.slice(2);
-const { clusters, users } = parse(readFileSync(kubeconfig, 'utf8'));
-const pem = (encoded: string): string => Buffer.from(encoded, 'base64').toString();
-const agent = new Agent({
-  keepAlive: true,
-  ca: pem(clusters[0].cluster['certificate-authority-data']),
-  cert: pem(users[0].user['client-certificate-data']),
-  key: pem(users[0].user['client-key-data']),
-});
+const { server, ca, cert, key } = readKubeconfig(kubeconfig);
+const agent = new Agent({ keepAlive: true, ca, cert, key });
 
 function send(method: string, path: string, body?: object): Promise<IncomingMessage> {
   const headers = { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' };
   return new Promise((resolve, reject) =>
-    request(clusters[0].cluster.server + path, { method, agent, headers }, resolve)
+    request(server + path, { method, agent, headers }, resolve)
       .on('error', reject)
       .end(body && JSON.stringify(body)),
   );

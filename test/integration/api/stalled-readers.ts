@@ -1,24 +1,15 @@
 // A program: asks the test node of a kubeconfig for its pods and its OpenAPI document, many times and in every form, and reads none of
 // the answers. It ends when one more list, which it does read, has arrived whole.
 
-import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { parse } from 'yaml';
+import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 
-const { clusters, users } = parse(readFileSync(process.argv[2]!, 'utf8'));
-const pem = (encoded: string): string => Buffer.from(encoded, 'base64').toString();
-const { cluster } = clusters[0];
-const { user } = users[0];
-const tls = {
-  ca: pem(cluster['certificate-authority-data']),
-  cert: pem(user['client-certificate-data']),
-  key: pem(user['client-key-data']),
-};
+const { server, ca, cert, key } = readKubeconfig(process.argv[2]!);
 
 function ask(path: string, accept = 'application/json'): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    get(cluster.server + path, { ...tls, agent: false, headers: { accept } }, resolve).on('error', reject);
+    get(server + path, { ca, cert, key, agent: false, headers: { accept } }, resolve).on('error', reject);
   });
 }
 

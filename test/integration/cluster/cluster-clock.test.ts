@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { writePair } from '../../../daemon/pki/pki.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { joinFlags } from '../../harness/cluster.ts';
 import {
   builtPrograms,
   createTestNodesOf,
@@ -13,7 +13,9 @@ import {
   requireRoot,
   type TestNode,
 } from '../../harness/test-node.ts';
+import { demoPod, object } from '../balsactl/why/manifests.ts';
 import { MovableClock } from './movable-clock.ts';
+import { shownAt } from './shown-certificate.ts';
 
 /** What the calendar does to a cluster that nobody restarts: a year passes, clocks are set forward and back by months. */
 requireRoot();
@@ -32,16 +34,14 @@ const programs = { balsad: clock.command(builtPrograms.balsad), balsactl: clock.
 const [first, second, agent] = createTestNodesOf(t, programs, 3) as [TestNode, TestNode, TestNode];
 t.teardown(() => clock.destroy());
 
-const manifest = `
-apiVersion: v1
-kind: Pod
-metadata: { name: witness }
-spec:
-  nodeName: ${agent.name}
-  containers: [{ name: main, image: 'balsa.local/demo:v1' }]
-`;
-
 const balsactl = first.balsactlOutput;
+
+/** kubectl has the host's clock, and so would refuse the server's certificate. */
+function apply(manifest: object): Promise<string> {
+  const file = join(first.directory, 'manifest.json');
+  writeFileSync(file, JSON.stringify(manifest));
+  return balsactl('apply', '-f', file);
+}
 
 /** Judges changes of pods over TLS; it has the host's clock. */
 const hookPort = 9443;
@@ -64,34 +64,19 @@ async function startWebhook(): Promise<void> {
   const { address } = first.namespace;
   const leaf = { commonName: 'webhook', names: [address], usages: ['server'] as const, days: 1000 };
   writePair(first.directory, 'webhook', await issue(ca, leaf, began));
-  const [program, args] = first.namespace.enter([
-    process.execPath,
-    '-e',
-    hookProgram,
-    join(first.directory, 'webhook'),
-  ]);
-  const hook = spawn(program, args, { stdio: 'inherit' });
+  const command = [process.execPath, '-e', hookProgram, join(first.directory, 'webhook')];
+  const hook = spawn(...first.namespace.enter(command), { stdio: 'inherit' });
   t.teardown(() => hook.kill());
-  const configuration = {
-    apiVersion: 'admissionregistration.k8s.io/v1',
-    kind: 'ValidatingWebhookConfiguration',
-    metadata: { name: 'judge' },
-    webhooks: [
-      {
-        name: 'judge.example.com',
-        clientConfig: {
-          url: `https://${address}:${hookPort}/`,
-          caBundle: Buffer.from(ca.cert).toString('base64'),
-        },
-        rules: [{ operations: ['UPDATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] }],
-        admissionReviewVersions: ['v1'],
-        sideEffects: 'None',
-      },
-    ],
+  const webhook = {
+    name: 'judge.example.com',
+    clientConfig: { url: `https://${address}:${hookPort}/`, caBundle: btoa(ca.cert) },
+    rules: [{ operations: ['UPDATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] }],
+    admissionReviewVersions: ['v1'],
+    sideEffects: 'None',
   };
-  const file = join(first.directory, 'webhook.json');
-  writeFileSync(file, JSON.stringify(configuration));
-  await balsactl('apply', '-f', file);
+  await apply(
+    object('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', 'judge', { webhooks: [webhook] }),
+  );
 }
 
 const annotate = (value: string): Promise<string> =>
@@ -125,17 +110,6 @@ const agentIsHeardOf = (): Promise<unknown> =>
     return Math.abs(clock.now().getTime() - Date.parse(lease.spec.renewTime)) < 60_000;
   });
 
-/** What a TLS port shows, to someone who may have no certificate. */
-async function shownAt(node: TestNode, port: number, name = 'localhost'): Promise<X509Certificate> {
-  const address = `${node.namespace.address}:${port}`;
-  const shown = await first.namespace.exec([
-    'sh',
-    '-c',
-    `openssl s_client -connect ${address} -servername ${name} -tls1_3 -no-CAfile || true`,
-  ]);
-  return new X509Certificate(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----/.exec(shown)?.[0] ?? '');
-}
-
 const ports = [
   ['API', first, 6443],
   ['control API', second, 6440],
@@ -167,13 +141,10 @@ const freshEverywhere = (): Promise<unknown> =>
 
 await t.test('two servers and an agent begin', async (t) => {
   await first.start();
-  const token = (await balsactl('token', 'create', '--role', 'server')).trim();
-  const joining = [`--join=${first.namespace.address}`, `--token=${token}`];
+  const joining = await joinFlags(first, 'server');
   await second.start(90_000, [...joining, '--role=server,agent']);
   await agent.start(90_000, joining);
-  const file = join(first.directory, 'witness.yaml');
-  writeFileSync(file, manifest);
-  await balsactl('apply', '-f', file);
+  await apply(demoPod('witness', { nodeName: agent.name }));
   await startWebhook();
   await allIsWell();
   await eventually('the webhook is asked', () =>

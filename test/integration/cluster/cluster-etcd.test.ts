@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches, eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { joinFlags } from '../../harness/cluster.ts';
 import { TestEtcd } from '../../harness/test-etcd.ts';
 import { createTestCluster, requireRoot, type TestNode } from '../../harness/test-node.ts';
 
@@ -83,12 +84,8 @@ await t.test('a second server joins, and the keys are rotated without showing in
   const pemInSecret = btoa('-----BEGIN PRIVATE KEY--');
   for (const secret of ['PRIVATE KEY', pemInSecret, btoa('correct-horse'), ...keys.map(({ secret }) => secret)])
     t.notOk(all.includes(secret));
-  await agent.start(timeoutMs, [`--join=${first.namespace.address}`, `--token=${await agentToken()}`]);
+  await agent.start(timeoutMs, await joinFlags(first));
 });
-
-async function agentToken(): Promise<string> {
-  return (await ctl(first, 'token', 'create')).stdout.trim();
-}
 
 await t.test("balsactl says what is etcd's, and does the rest", async (t) => {
   const refusals = [

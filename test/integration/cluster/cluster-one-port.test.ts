@@ -9,6 +9,7 @@ import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { serverNameFor } from '../../../daemon/lib/tls-server-names.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 import { createTestCluster, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import { demoPod, shell } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(1_200_000);
@@ -44,15 +45,6 @@ listen api
 ${servers.map((node) => `  server ${node.name} ${node.namespace.address}:6443 ${node === first ? '' : 'backup'}`).join('\n')}
 `;
 
-const pod = `
-apiVersion: v1
-kind: Pod
-metadata: { name: probe }
-spec:
-  terminationGracePeriodSeconds: 0
-  containers: [{ name: main, image: balsa.local/demo:v1, command: [sh, -c, 'echo started; sleep 3600'] }]
-`;
-
 const balsactl = agent.balsactlOutput;
 
 const through = (server: TestNode, ...args: string[]) =>
@@ -77,7 +69,7 @@ await t.test('servers and an agent join through the load balancer', async (t) =>
 });
 
 await t.test('each server reaches a pod, and the pod reaches the API', async (t) => {
-  await first.apply(pod);
+  await first.apply(demoPod('probe', shell('echo started; sleep 3600')));
   await first.kubectl(['wait', '--for=condition=Ready', 'pod/probe', '--timeout=110s']);
   for (const server of servers) {
     t.equal(await through(server, 'logs', 'probe'), 'started\n');
@@ -101,20 +93,9 @@ await t.test('balsactl asks each member, and streams', async (t) => {
 
 await t.test('the control API refuses a call without credentials', async (t) => {
   const name = `${serverNameFor('control')}:7443`;
-  const curl = [
-    'curl',
-    '-sSk',
-    '--noproxy',
-    '*',
-    '--resolve',
-    `${name}:${balancer.address}`,
-    '-D-',
-    '-d',
-    '',
-    '-H',
-    'content-type: application/grpc',
-    `https://${name}/balsa.control.v1.Control/Status`,
-  ];
+  const route = ['--noproxy', '*', '--resolve', `${name}:${balancer.address}`];
+  const call = ['-d', '', '-H', 'content-type: application/grpc', `https://${name}/balsa.control.v1.Control/Status`];
+  const curl = ['curl', '-sSk', '-D-', ...route, ...call];
   const [cert, key] = [join(first.dataDir, 'pki/admin.crt'), join(first.dataDir, 'pki/admin.key')];
   t.match(await agent.namespace.exec([...curl, '--cert', cert, '--key', key]), /the call has no request/);
   t.match(await agent.namespace.exec(curl), /grpc-status: 16/);

@@ -36,15 +36,9 @@ await t.test('a new cluster takes snapshots by itself', async (t) => {
 
 /** The Secret as etcd's clients get it. */
 async function stored(node: TestNode): Promise<string> {
-  const file = (name: string) => join(node.dataDir, 'pki/etcd', name);
-  const tls = [
-    '--cacert',
-    file('ca.crt'),
-    '--cert',
-    file('healthcheck-client.crt'),
-    '--key',
-    file('healthcheck-client.key'),
-  ];
+  const pki = join(node.dataDir, 'pki/etcd');
+  const client = join(pki, 'healthcheck-client');
+  const tls = ['--cacert', join(pki, 'ca.crt'), '--cert', `${client}.crt`, '--key', `${client}.key`];
   const request = JSON.stringify({ key: btoa('/registry/secrets/default/db') });
   const reply = await node.namespace.exec(['curl', '-sS', ...tls, '-d', request, 'https://127.0.0.1:2379/v3/kv/range']);
   return atob(JSON.parse(reply).kvs[0].value);

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { randomBytes, X509Certificate } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { on } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,10 +7,12 @@ import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { rankServers } from '../../../daemon/membership/join/server-ranking.ts';
-import { writePair } from '../../../daemon/pki/pki.ts';
+import { readPair, writePair } from '../../../daemon/pki/pki.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
 import { createTestNodes, eventually, kubectls, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
+import { deployment } from '../balsactl/why/manifests.ts';
+import { shownAt } from './shown-certificate.ts';
 import type { Credentials, Report, Target } from './steady-clients.ts';
 
 /** From one server to three, and on without the one that led. */
@@ -38,20 +40,8 @@ async function members(asked: TestNode): Promise<readonly Member[]> {
 const apiOf = (node: TestNode): string => `https://${node.namespace.address}:6443`;
 
 /** All pods on one node: that a node is dead shows only after 40 s, and until then pods would be placed on it too. */
-const deployment = (name: string, node: TestNode): string => `
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: ${name} }
-spec:
-  replicas: 2
-  selector: { matchLabels: { app: ${name} } }
-  template:
-    metadata: { labels: { app: ${name} } }
-    spec:
-      terminationGracePeriodSeconds: 1
-      nodeSelector: { kubernetes.io/hostname: ${node.name} }
-      containers: [{ name: main, image: 'balsa.local/demo:v1' }]
-`;
+const deploymentOn = (name: string, node: TestNode) =>
+  deployment(name, { nodeSelector: { 'kubernetes.io/hostname': node.name } }, { replicas: 2 });
 
 const secrets = t.testdir({ agent: randomBytes(32).toString('hex'), server: randomBytes(32).toString('hex') });
 const tokenFile = `--token-file=${join(secrets, 'agent')}`;
@@ -104,7 +94,7 @@ await t.test('the lead is handed over', async (t) => {
     async () => (await third.balsactl(...(onEtcd ? ['status'] : ['member', 'list']))).stdout,
     new RegExp(`^${second.name} +(\\w+ +)?leader`, 'm'),
   );
-  await third.apply(deployment('handed-over', third));
+  await third.apply(deploymentOn('handed-over', third));
   await third.kubectl(['rollout', 'status', 'deployment/handed-over', '--timeout=60s']);
 });
 
@@ -130,10 +120,7 @@ const kubectlOnAgent = (...args: string[]): Promise<string> =>
 /** A client certificate from one of the first server's CAs, below `pki`. */
 async function credentials(name: string, directory: string): Promise<Credentials> {
   const ca = join(first.dataDir, directory, 'ca.crt');
-  const issuer = {
-    cert: readFileSync(ca, 'utf8'),
-    key: readFileSync(join(first.dataDir, directory, 'ca.key'), 'utf8'),
-  };
+  const issuer = readPair(join(first.dataDir, directory), 'ca')!;
   const request = { commonName: name, organizations: ['system:masters'], usages: ['client'] as const, days: 1 };
   writePair(first.directory, name, await issue(issuer, request, new Date()));
   return { ca, cert: join(first.directory, `${name}.crt`), key: join(first.directory, `${name}.key`) };
@@ -183,7 +170,7 @@ await t.test('after kill -9 of the leader writes go on and controllers run elsew
     const leader = (await members(first)).find((member) => member.isLeader);
     return (await first.kubectl(lease)).startsWith(`${leader?.name}_`);
   });
-  await first.apply(deployment('after', agent));
+  await first.apply(deploymentOn('after', agent));
   await eventually('pods of the new deployment', async () =>
     /after +2\/2 /.test(await third.kubectl(['get', 'deployment', 'after'])),
   );
@@ -215,18 +202,6 @@ await t.test('the server that was killed comes back, without a token', async () 
 /** Of the deployment that was made for the agent. */
 const podOnAgent = (): Promise<string> =>
   first.kubectl(['get', 'pods', '-l', 'app=after', '-o', 'jsonpath={.items[0].metadata.name}']);
-
-/** What a TLS port shows, to someone who may have no certificate. */
-const shownAt = async (node: TestNode, port: number, name = 'localhost'): Promise<X509Certificate> => {
-  const address = `${node.namespace.address}:${port}`;
-  // It fails where a certificate is demanded, but has seen the port's by then.
-  const shown = await first.namespace.exec([
-    'sh',
-    '-c',
-    `openssl s_client -connect ${address} -servername ${name} -tls1_3 || true`,
-  ]);
-  return new X509Certificate(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----/.exec(shown)?.[0] ?? '');
-};
 
 /** The follower that the agent prefers. */
 async function preferredServer(asked: TestNode = first): Promise<TestNode> {
@@ -313,7 +288,7 @@ await t.test('while one server is down, none that is up may go', async (t) => {
   t.match(refused.stderr, onEtcd ? /etcdctl member/ : /unhealthy cluster/);
   if (onEtcd) return;
 
-  await first.apply(deployment('held', second));
+  await first.apply(deploymentOn('held', second));
   await eventually('its pods run', async () => /held +2\/2 /.test(await first.kubectl(['get', 'deployment', 'held'])));
   const obstacle = new RegExp(`lose its quorum without ${second.name}.*balsactl node remove ${third.name}`);
   const [dryRun, drain, removal] = await Promise.all([
@@ -342,7 +317,7 @@ await t.test('while one server is down, none that is up may go', async (t) => {
 /** Whether a port of the store answers who has a certificate as `holder` had it before the tests began to remove servers. */
 async function opensStore(holder: TestNode, server: TestNode, port: number): Promise<boolean> {
   const pki = join(first.dataDir, 'pki/etcd');
-  const ca = { cert: readFileSync(join(pki, 'ca.crt'), 'utf8'), key: readFileSync(join(pki, 'ca.key'), 'utf8') };
+  const ca = readPair(pki, 'ca')!;
   const request = { commonName: holder.name, node: holder.name, usages: ['client'] as const, days: 1 };
   writePair(first.directory, 'shown', await issue(ca, request, beforeRemoval));
   const shown = ['--cert', join(first.directory, 'shown.crt'), '--key', join(first.directory, 'shown.key')];

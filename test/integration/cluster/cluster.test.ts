@@ -5,6 +5,7 @@ import { bracketHost } from '../../../daemon/lib/host-port.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { succession } from '../../../daemon/loadbalancer/announcing-node.ts';
 import { createTestCluster, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
+import { demoPod, deployment, service, shell } from '../balsactl/why/manifests.ts';
 
 /** A server and an agent: joining, and what then has to work across the two. */
 requireRoot();
@@ -14,36 +15,18 @@ t.jobs = 1;
 const cluster = createTestCluster(t, 2);
 const [server, agent] = cluster.nodes as [TestNode, TestNode];
 
-const manifest = `
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: spread }
-spec:
-  replicas: 4
-  selector: { matchLabels: { app: spread } }
-  template:
-    metadata: { labels: { app: spread } }
-    spec:
-      terminationGracePeriodSeconds: 1
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          matchLabelKeys: [pod-template-hash]
-          labelSelector: { matchLabels: { app: spread } }
-      containers:
-        - name: main
-          image: balsa.local/demo:v1
-          readinessProbe: { httpGet: { path: /, port: 8080 }, periodSeconds: 1 }
----
-apiVersion: v1
-kind: Service
-metadata: { name: spread }
-spec:
-  type: NodePort
-  selector: { app: spread }
-  ports: [{ port: 80, targetPort: 8080, nodePort: 30090 }]
-`;
+const acrossNodes = {
+  maxSkew: 1,
+  topologyKey: 'kubernetes.io/hostname',
+  whenUnsatisfiable: 'DoNotSchedule',
+  matchLabelKeys: ['pod-template-hash'],
+  labelSelector: { matchLabels: { app: 'spread' } },
+};
+const readinessProbe = { httpGet: { path: '/', port: 8080 }, periodSeconds: 1 };
+const spread = [
+  deployment('spread', { topologySpreadConstraints: [acrossNodes], container: { readinessProbe } }, { replicas: 4 }),
+  service('spread', { type: 'NodePort', ports: [{ port: 80, targetPort: 8080, nodePort: 30_090 }] }),
+];
 
 interface PlacedPod {
   readonly name: string;
@@ -120,7 +103,7 @@ await t.test('an agent joins and gets pods', async (t) => {
   await agent.start(90_000, joinFlags(token));
   t.match(await server.kubectl(['get', 'nodes']), new RegExp(`^${agent.name} +Ready +<none> `, 'm'));
   t.match(await server.kubectl(['get', 'nodes']), new RegExp(`^${server.name} +Ready +control-plane `, 'm'));
-  await server.apply(manifest);
+  await server.apply(...spread);
   await server.kubectl(['rollout', 'status', 'deployment/spread', '--timeout=90s']);
   const nodes = new Set((await placedPods()).map((pod) => pod.node));
   t.same([...nodes].sort(), [server.name, agent.name].sort());
@@ -214,13 +197,8 @@ await t.test('the agent comes back without a token, and its pods live on', async
   t.equal(await agent.stop(), 0);
   await agent.start();
   t.same(await podOn(agent), before);
-  const restarts = await server.kubectl([
-    'get',
-    'pods',
-    '-o',
-    'jsonpath={.items[*].status.containerStatuses[0].restartCount}',
-  ]);
-  t.equal(restarts, '0 0 0 0');
+  const restarts = 'jsonpath={.items[*].status.containerStatuses[0].restartCount}';
+  t.equal(await server.kubectl(['get', 'pods', '-o', restarts]), '0 0 0 0');
   t.match(await fetchFrom(await podOn(server), `http://${before.ip}:8080/`), before.name);
 });
 
@@ -229,17 +207,8 @@ await t.test('a file on the agent is a pod there, which the API can show but not
   const uid = () => server.kubectl(['get', 'pod', pod, '-o', 'jsonpath={.metadata.uid}']);
   const container = () =>
     server.kubectl(['get', 'pod', pod, '-o', 'jsonpath={.status.containerStatuses[0].containerID}']);
-  const containers = [
-    { name: 'c', image: 'balsa.local/demo:v1', command: ['sh', '-c', 'echo from a file; sleep 1000'] },
-  ];
-  const metadata = { name: 'fixed' };
-  const text = JSON.stringify({
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata,
-    spec: { terminationGracePeriodSeconds: 1, containers },
-  });
-  writeFileSync(join(manifests, 'fixed.json'), text);
+  const manifest = demoPod('fixed', shell('echo from a file; sleep 1000'));
+  writeFileSync(join(manifests, 'fixed.json'), JSON.stringify(manifest));
   await eventually('its log', async () => (await server.kubectl(['logs', pod])) === 'from a file\n');
   const [mirror, ran] = [await uid(), await eventually('its container', async () => (await container()) || undefined)];
   await eventuallyMatches(t, () => server.kubectl(['describe', 'pod', pod]), /Controlled By: +Node\/[\s\S]+ Started +/);
@@ -255,48 +224,19 @@ const agentsAddress = cluster.loadBalancerAddresses.find(
   (address) => succession(address, [server.name, agent.name])[0] === agent.name,
 );
 
-const failover = `
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: moves }
-spec:
-  replicas: 1
-  selector: { matchLabels: { app: moves } }
-  template:
-    metadata: { labels: { app: moves } }
-    spec:
-      terminationGracePeriodSeconds: 1
-      tolerations:
-        - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 1 }
-        - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 1 }
-      affinity:
-        nodeAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              preference:
-                matchExpressions: [{ key: kubernetes.io/hostname, operator: In, values: [${agent.name}] }]
-      containers:
-        - name: main
-          image: balsa.local/demo:v1
----
-apiVersion: v1
-kind: Service
-metadata: { name: outside }
-spec:
-  type: LoadBalancer
-  loadBalancerIP: ${agentsAddress}
-  selector: { app: spread }
-  ports: [{ port: 80, targetPort: 8080 }]
----
-apiVersion: v1
-kind: Service
-metadata: { name: local }
-spec:
-  type: LoadBalancer
-  externalTrafficPolicy: Local
-  selector: { app: moves }
-  ports: [{ port: 80, targetPort: 8080 }]
-`;
+const tolerations = ['not-ready', 'unreachable'].map((taint) => ({
+  key: `node.kubernetes.io/${taint}`,
+  operator: 'Exists',
+  effect: 'NoExecute',
+  tolerationSeconds: 1,
+}));
+const preference = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [agent.name] }] };
+const nodeAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] };
+const failover = [
+  deployment('moves', { tolerations, affinity: { nodeAffinity } }),
+  service('outside', { type: 'LoadBalancer', loadBalancerIP: agentsAddress, selector: { app: 'spread' } }),
+  service('local', { type: 'LoadBalancer', externalTrafficPolicy: 'Local', selector: { app: 'moves' } }),
+];
 
 const holds = async (node: TestNode, address = agentsAddress): Promise<boolean> =>
   (await node.namespace.exec(['ip', 'address', 'show', 'dev', 'eth0'])).includes(`${address}/32`);
@@ -312,7 +252,7 @@ const localService = async (): Promise<{ address: string; healthPort: number }> 
 };
 
 await t.test('with externalTrafficPolicy Local the node that has the pod takes the traffic', async (t) => {
-  await server.apply(failover);
+  await server.apply(...failover);
   await server.kubectl(['rollout', 'status', 'deployment/moves', '--timeout=90s']);
   t.same(await movingPods(), [`${agent.name} Running`]);
   const { address, healthPort } = await eventually('an address', localService);

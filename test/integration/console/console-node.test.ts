@@ -6,6 +6,7 @@ import { pages } from '../../docs/pages.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, mountFileSystem, volumeOf } from '../../harness/volumes.ts';
+import { demoPod } from '../balsactl/why/manifests.ts';
 import { markup, openPage, startChromium, startConsole } from './harness.ts';
 
 /** The console's logs, terminal and backups with real containers, and the commands of its guide. */
@@ -27,22 +28,17 @@ const container = (name, script) => ({
   env: [{ name: 'MARKUP', value: markup }],
   volumeMounts: [{ name: 'shared', mountPath: '/shared' }],
 });
-const pod = {
-  apiVersion: 'v1',
-  kind: 'Pod',
-  metadata: { name: 'talker', labels: { app: 'talker' } },
-  spec: {
-    volumes: [{ name: 'shared', emptyDir: {} }],
-    containers: [
-      container('main', 'echo "$MARKUP"; touch /shared/log; tail -n +1 -f /shared/log'),
-      container(
-        'once',
-        '[ -e /shared/ran ] || { touch /shared/ran; echo first life; exit 1; }; echo second life; sleep 9999',
-      ),
-    ],
-  },
-};
-await eventually('the pod is created', () => node.apply(JSON.stringify(pod)));
+const pod = demoPod('talker', {
+  volumes: [{ name: 'shared', emptyDir: {} }],
+  containers: [
+    container('main', 'echo "$MARKUP"; touch /shared/log; tail -n +1 -f /shared/log'),
+    container(
+      'once',
+      '[ -e /shared/ran ] || { touch /shared/ran; echo first life; exit 1; }; echo second life; sleep 9999',
+    ),
+  ],
+});
+await eventually('the pod is created', () => node.apply(pod));
 const inPod = (script) => node.kubectl(['exec', 'talker', '-c', 'main', '--', 'sh', '-c', script]);
 
 const running = await start('console');

@@ -3,10 +3,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
+import { claim } from '../../harness/volumes.ts';
+import { demoPod } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(900_000);
@@ -15,25 +16,14 @@ const [node] = createTestNodes(t, 1);
 const within = eventuallyWithin(120_000);
 const copy = join(node.directory, 'copy');
 const inData = (...names: string[]) => join(node.dataDir, ...names);
-const claim = {
-  apiVersion: 'v1',
-  kind: 'PersistentVolumeClaim',
-  metadata: { name: 'data' },
-  spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
-};
-const db = pod('db', {
-  terminationGracePeriodSeconds: 1,
+const db = demoPod('db', {
   securityContext: { runAsUser: 999 },
   volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }],
-  containers: [
-    {
-      name: 'db',
-      image: 'balsa.local/demo:v1',
-      // The image's /tmp is writable only while its layer has the right modes.
-      command: ['sh', '-ec', 'touch /tmp/lock; echo -n x >>/data/starts; exec sleep 9999'],
-      volumeMounts: [{ name: 'data', mountPath: '/data', subPath: 'db' }],
-    },
-  ],
+  container: {
+    // The image's /tmp is writable only while its layer has the right modes.
+    command: ['sh', '-ec', 'touch /tmp/lock; echo -n x >>/data/starts; exec sleep 9999'],
+    volumeMounts: [{ name: 'data', mountPath: '/data', subPath: 'db' }],
+  },
 });
 const volume = () => inData('local-path', readdirSync(inData('local-path')).find((name) => name.startsWith('pvc-'))!);
 const hasStarts = (starts: string) =>
@@ -42,7 +32,7 @@ const status = async () => (await node.balsactl('status')).stdout;
 
 await t.test("no pod starts twice while containerd's root is away", async (t) => {
   await node.start();
-  await node.apply(claim, db);
+  await node.apply(claim('data'), db);
   await hasStarts('x');
   await node.stop();
   const [root, away] = [inData('containerd/root'), join(node.directory, 'away')];

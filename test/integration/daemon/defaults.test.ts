@@ -4,10 +4,11 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
+import { crdOf, customKind } from '../../../daemon/apimachinery/testing/custom-kind.ts';
 import { dockerArchive, ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
 import { builtPrograms, createTestNodes, eventually, requireRoot } from '../../harness/test-node.ts';
+import { demoPod, service } from '../balsactl/why/manifests.ts';
 
 /** A first week on a server and an agent: manifests, own images, node options, DNS settings and load balancers without a pool. */
 requireRoot();
@@ -40,17 +41,9 @@ const image = (name: string | undefined, text: string, files = {}) => ({
   command: ['/busybox', 'httpd', '-f', '-p', '8080', '-h', '/www'],
 });
 const podOnNode = (name: string, nodeName: string, imageName: string, spec = {}) =>
-  pod(
-    name,
-    { nodeName, terminationGracePeriodSeconds: 0, containers: [{ name, image: imageName }], ...spec },
-    { labels: { app: name } },
-  );
-const balancer = (name: string, app: string, port: number, spec = {}) => ({
-  apiVersion: 'v1',
-  kind: 'Service',
-  metadata: { name },
-  spec: { type: 'LoadBalancer', selector: { app }, ports: [{ port, targetPort: 8080 }], ...spec },
-});
+  demoPod(name, { nodeName, terminationGracePeriodSeconds: 0, container: { name, image: imageName }, ...spec });
+const balancer = (name: string, app: string, port: number, spec = {}) =>
+  service(name, { type: 'LoadBalancer', selector: { app }, ports: [{ port, targetPort: 8080 }], ...spec });
 const ready = (name: string) =>
   eventually(`${name} is ready`, async () => (await get('pod', name)).status.containerStatuses?.[0].ready, 120_000);
 const inPod = (name: string, ...command: string[]) => server.kubectl(['exec', name, '--', '/busybox', ...command]);
@@ -58,13 +51,7 @@ const inPod = (name: string, ...command: string[]) => server.kubectl(['exec', na
 const widgets = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
-  metadata: { name: 'widgets.example.com' },
-  spec: {
-    group: 'example.com',
-    scope: 'Namespaced',
-    names: { kind: 'Widget', plural: 'widgets' },
-    versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
-  },
+  ...crdOf(customKind('Widget')),
 };
 manifest('1-widget.yaml', [
   { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w', namespace: 'shop' } },

@@ -8,6 +8,7 @@ import { startKubeProxy } from '../../bench/common/kubernetes-node.ts';
 import { startServer } from '../../bench/common/processes.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { claim, daemonSet, demoPod, object, service, shell } from '../balsactl/why/manifests.ts';
 import { demoChart, helmDirectory } from '../helm/charts.ts';
 
 requireRoot();
@@ -22,7 +23,6 @@ node.configure(`--external-cni-conf-dir=${confDir}`, `--external-cni-bin-dir=${b
 
 /** The DaemonSet below needs the other two. */
 const addOns = partNames.filter((part) => part !== 'controllers' && part !== 'scheduler');
-const apply = (input) => node.apply(input);
 const curl = (...args) => namespace.exec(['curl', '-sS', '--fail', '-m', '2', ...args]);
 const ownObjects = ['ingressclass/balsa', 'storageclass/local-path', 'service/kube-dns'];
 const present = async () => {
@@ -34,11 +34,7 @@ const metrics = async () => (await node.tryKubectl(['get', '--raw', '/apis/metri
 
 await t.test('with the parts on, Helm would find no APIService of metrics-server in its way', async (t) => {
   await node.start();
-  await apply(`
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata: {name: deny}
-spec: {podSelector: {}}`);
+  await node.apply(object('networking.k8s.io/v1', 'NetworkPolicy', 'deny', { spec: { podSelector: {} } }));
   await eventually('the objects of the parts', async () => (await present()) === ownObjects.length);
   await eventually('their rules', async () => (await tables()).includes('balsa-proxy'));
   await eventually('the APIServices', () => node.kubectl(['get', 'apiservice', 'v1.apps']));
@@ -95,40 +91,18 @@ await t.test('a DaemonSet installs the network', async (t) => {
   const ipam = { type: 'host-local', subnet: '10.88.0.0/24', dataDir: join(node.directory, 'ipam') };
   const routed = { ...ipam, routes: [{ dst: '0.0.0.0/0' }] };
   const network = { cniVersion: '1.0.0', name: 'other', plugins: [{ type: 'ptp', ipam: routed }] };
-  await apply(`
-apiVersion: apps/v1
-kind: DaemonSet
-metadata: {name: cni}
-spec:
-  selector: {matchLabels: {app: cni}}
-  template:
-    metadata: {labels: {app: cni}}
-    spec:
-      hostNetwork: true
-      terminationGracePeriodSeconds: 0
-      tolerations: [{operator: Exists}]
-      volumes: [{name: conf, hostPath: {path: ${confDir}}}]
-      containers:
-        - name: install
-          image: balsa.local/demo:v1
-          command: [sh, -c, 'echo "$CONFIG" > /conf/new && mv /conf/new /conf/10-other.conflist && exec sleep 3600']
-          env: [{name: CONFIG, value: '${JSON.stringify(network)}'}]
-          volumeMounts: [{name: conf, mountPath: /conf}]
----
-apiVersion: v1
-kind: Pod
-metadata: {name: web, labels: {app: web}}
-spec:
-  terminationGracePeriodSeconds: 0
-  containers:
-    - name: web
-      image: balsa.local/demo:v1
-      command: [sh, -c, 'mkdir /www && echo served > /www/index.html && exec httpd -f -p 8080 -h /www']
----
-apiVersion: v1
-kind: Service
-metadata: {name: web}
-spec: {type: LoadBalancer, clusterIP: 10.96.0.10, selector: {app: web}, ports: [{port: 8000, targetPort: 8080}]}`);
+  const install = 'echo "$CONFIG" > /conf/new && mv /conf/new /conf/10-other.conflist && exec sleep 3600';
+  const env = [{ name: 'CONFIG', value: JSON.stringify(network) }];
+  await node.apply(
+    daemonSet('cni', {
+      hostNetwork: true,
+      tolerations: [{ operator: 'Exists' }],
+      volumes: [{ name: 'conf', hostPath: { path: confDir } }],
+      ...shell(install, { env, volumeMounts: [{ name: 'conf', mountPath: '/conf' }] }),
+    }),
+    demoPod('web', shell('mkdir /www && echo served > /www/index.html && exec httpd -f -p 8080 -h /www')),
+    service('web', { type: 'LoadBalancer', clusterIP: '10.96.0.10', ports: [{ port: 8000, targetPort: 8080 }] }),
+  );
   await eventuallyMatches(t, () => node.kubectl(['get', 'pod', 'web', '-o', 'wide']), /Running.* 10\.88\.0\./);
 });
 
@@ -154,15 +128,7 @@ await t.test('Traefik serves Ingresses on port 80', async (t) => {
 });
 
 await t.test('a class that still names local-path gets no volume, and its claim says why', async (t) => {
-  await apply(`
-apiVersion: storage.k8s.io/v1
-kind: StorageClass
-metadata: {name: mine}
-provisioner: balsa.io/local-path
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: {name: data}
-spec: {storageClassName: mine, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}`);
+  const storageClass = object('storage.k8s.io/v1', 'StorageClass', 'mine', { provisioner: 'balsa.io/local-path' });
+  await node.apply(storageClass, claim('data', { storageClassName: 'mine' }));
   await eventuallyMatches(t, () => node.kubectl(['describe', 'pvc', 'data']), /turned off by --disable/);
 });

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { pod, workload } from '../../../daemon/apimachinery/testing/objects.ts';
+import { workload } from '../../../daemon/apimachinery/testing/objects.ts';
 import { endpointslices, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { CheckpointFiles } from '../../../daemon/data-directory/checkpoint-files.ts';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
@@ -11,7 +11,9 @@ import { isMarkedToRunTwice } from '../../../daemon/node-loss/rules/may-run-twic
 import { openCheckpoint } from '../../../daemon/offline/checkpoint-client.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
-import { gatewayCrds } from '../ingress/gateway-crds.ts';
+import { claim } from '../../harness/volumes.ts';
+import { demoPod, object, policy, service, shell } from '../balsactl/why/manifests.ts';
+import { gatewayCrds, gatewayObject } from '../ingress/gateway-crds.ts';
 
 /** An agent that reboots with no server in reach runs its pods from its checkpoint, and catches up when a server is back. */
 requireRoot();
@@ -22,26 +24,14 @@ const within = eventuallyWithin(120_000);
 const shared = join(agent.directory, 'shared');
 const sharedFile = (name: string) => readFileSync(join(shared, name), 'utf8').trim();
 
-const object = (kind: string, name: string, rest: object, apiVersion = 'v1') => ({
-  apiVersion,
-  kind,
-  metadata: { name, labels: { app: name } },
-  ...rest,
-});
 /** A pod that runs `script` with the host's directory at /shared. */
 const scriptPod = (name: string, script: string, container: object = {}, volumes: Record<string, object> = {}) => {
   const all = Object.entries({ shared: { hostPath: { path: shared } }, ...volumes });
   const volumeMounts = all.map(([name]) => ({ name, mountPath: `/${name}` }));
-  return pod(
-    name,
-    {
-      terminationGracePeriodSeconds: 1,
-      containers: [{ name, image: 'balsa.local/demo:v1', command: ['sh', '-c', script], volumeMounts, ...container }],
-      volumes: all.map(([name, source]) => ({ name, ...source })),
-    },
-    { labels: { app: name } },
-  );
+  const podVolumes = all.map(([name, source]) => ({ name, ...source }));
+  return demoPod(name, { ...shell(script, { name, volumeMounts, ...container }), volumes: podVolumes });
 };
+const onClaim = (claimName: string) => ({ claim: { persistentVolumeClaim: { claimName } } });
 const token = '/var/run/secrets/kubernetes.io/serviceaccount/token';
 const web = scriptPod(
   'web',
@@ -74,7 +64,7 @@ const caller = (name: string, container: object = {}) =>
 /** A pod on the local claim that takes a while to stop, and notes its start and its end. */
 const database = (name: string) => {
   const script = `trap 'sleep 3; echo ${name} ends >>/shared/databases; exit' TERM; echo ${name} starts >>/shared/databases; while :; do sleep 0.2; done`;
-  const one = scriptPod(name, script, {}, { claim: { persistentVolumeClaim: { claimName: 'claim' } } });
+  const one = scriptPod(name, script, {}, onClaim('claim'));
   return { ...one, spec: { ...one.spec, nodeName: agent.name, terminationGracePeriodSeconds: 30 } };
 };
 const onShare = { storageClassName: 'shared', accessModes: ['ReadWriteOnce'] };
@@ -83,71 +73,48 @@ function replicasOnShare(): object[] {
   const metadata = { name: 'replicas', namespace: 'kube-public' };
   const forMany = { storageClassName: 'for-many', accessModes: ['ReadWriteMany'] };
   const size = { storage: '1Mi' };
-  const { spec } = scriptPod(
-    'replicas',
-    'echo -n x >>/claim/replicas; exec sleep 86400',
-    {},
-    { claim: { persistentVolumeClaim: { claimName: 'replicas' } } },
-  );
+  const { spec } = scriptPod('replicas', 'echo -n x >>/claim/replicas; exec sleep 86400', {}, onClaim('replicas'));
   const deployment = workload('replicas', { replicas: 2 }, { ...spec, automountServiceAccountToken: false });
   return [
-    object('PersistentVolume', 'replicas', { spec: { ...forMany, capacity: size, hostPath: { path: shared } } }),
-    object('PersistentVolumeClaim', 'replicas', { metadata, spec: { ...forMany, resources: { requests: size } } }),
-    object('Deployment', 'replicas', { ...deployment, metadata }, 'apps/v1'),
+    object('v1', 'PersistentVolume', 'replicas', { spec: { ...forMany, capacity: size, hostPath: { path: shared } } }),
+    object('v1', 'PersistentVolumeClaim', 'replicas', {
+      metadata,
+      spec: { ...forMany, resources: { requests: size } },
+    }),
+    object('apps/v1', 'Deployment', 'replicas', { ...deployment, metadata }),
   ];
 }
 const items = [
   ...replicasOnShare(),
   // Without another node, no pod could have been moved.
-  object('Node', 'other', { spec: { unschedulable: true } }),
-  object('ConfigMap', 'config', { data: { greeting: 'hello' } }),
-  object('Secret', 'for-env', { stringData: { password: 'one' } }),
-  object('Secret', 'for-volume', { stringData: { password: 'two' } }),
-  object('Secret', 'of-stranger', { stringData: { password: 'three' } }),
-  object('PersistentVolumeClaim', 'claim', {
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
+  object('v1', 'Node', 'other', { spec: { unschedulable: true } }),
+  object('v1', 'ConfigMap', 'config', { data: { greeting: 'hello' } }),
+  object('v1', 'Secret', 'for-env', { stringData: { password: 'one' } }),
+  object('v1', 'Secret', 'for-volume', { stringData: { password: 'two' } }),
+  object('v1', 'Secret', 'of-stranger', { stringData: { password: 'three' } }),
+  claim('claim'),
+  service('web'),
+  policy('web', 'web', { ingress: [{ from: [{ podSelector: { matchLabels: { app: 'friend' } } }] }] }),
+  object('networking.k8s.io/v1', 'Ingress', 'web', {
+    spec: { defaultBackend: { service: { name: 'web', port: { number: 80 } } } },
   }),
-  object('Service', 'web', { spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] } }),
-  object(
-    'NetworkPolicy',
-    'web',
-    {
-      spec: {
-        podSelector: { matchLabels: { app: 'web' } },
-        ingress: [{ from: [{ podSelector: { matchLabels: { app: 'friend' } } }] }],
-      },
-    },
-    'networking.k8s.io/v1',
-  ),
-  object(
-    'Ingress',
-    'web',
-    { spec: { defaultBackend: { service: { name: 'web', port: { number: 80 } } } } },
-    'networking.k8s.io/v1',
-  ),
-  object(
-    'Gateway',
-    'web',
-    { spec: { gatewayClassName: 'balsa', listeners: [{ name: 'http', port: 81, protocol: 'HTTP' }] } },
-    'gateway.networking.k8s.io/v1',
-  ),
-  object(
-    'HTTPRoute',
-    'web',
-    { spec: { parentRefs: [{ name: 'web' }], rules: [{ backendRefs: [{ name: 'web', port: 80 }] }] } },
-    'gateway.networking.k8s.io/v1',
-  ),
-  object('PersistentVolume', 'anywhere', {
+  gatewayObject('Gateway', 'web', {
+    gatewayClassName: 'balsa',
+    listeners: [{ name: 'http', port: 81, protocol: 'HTTP' }],
+  }),
+  gatewayObject('HTTPRoute', 'web', {
+    parentRefs: [{ name: 'web' }],
+    rules: [{ backendRefs: [{ name: 'web', port: 80 }] }],
+  }),
+  object('v1', 'PersistentVolume', 'anywhere', {
     spec: { ...onShare, capacity: { storage: '1Mi' }, hostPath: { path: shared } },
   }),
-  object('PersistentVolumeClaim', 'anywhere', {
-    spec: { ...onShare, resources: { requests: { storage: '1Mi' } } },
-  }),
+  claim('anywhere', onShare),
   scriptPod(
     'writer',
     'echo -n x >>/claim/writer; until rm /claim/crash 2>/dev/null; do sleep 1; done',
     {},
-    { claim: { persistentVolumeClaim: { claimName: 'anywhere' } } },
+    onClaim('anywhere'),
   ),
   web,
   database('old'),

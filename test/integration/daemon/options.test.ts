@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -13,6 +13,8 @@ import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually } from '../../harness/test-node.ts';
+import { demoPod, object, service } from '../balsactl/why/manifests.ts';
+import { cniBinDir } from '../network/lab/cni.ts';
 
 if (inPrivateNetwork(t, import.meta.url)) {
   const node = createTestNode(t);
@@ -111,43 +113,25 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   /** The plugins that pods need, and no other. */
   function cniCopy(): string {
-    const from = process.env['BALSA_CNI_BIN_DIR'] ?? '/usr/lib/cni';
-    execFileSync('ln', [
-      '-s',
-      ...['ptp', 'host-local', 'portmap', 'loopback'].map((name) => join(from, name)),
-      node.directory,
-    ]);
+    for (const name of ['ptp', 'host-local', 'portmap', 'loopback'])
+      symlinkSync(join(cniBinDir, name), join(node.directory, name));
     return node.directory;
   }
 
   const api = `https://${node.namespace.address}:7001`;
   const curl = (path: string, token?: string, ...more: string[]) =>
     inNode('curl', '-sk', ...(token ? ['-H', `Authorization: Bearer ${token}`] : []), ...more, `${api}${path}`);
-  const create = (apiVersion: string, kind: string, metadata: object, spec: object) =>
-    node.kubectl(['create', '-f', '-'], { input: JSON.stringify({ apiVersion, kind, metadata, spec }) });
   const get = async (...what: string[]) => JSON.parse(await node.kubectl(['get', ...what, '-o', 'json']));
 
   await eventually('the default ServiceAccount', () => get('serviceaccount', 'default'));
-  const containers = [{ name: 'c', image: 'balsa.local/demo:v1' }];
-  await create(
-    'v1',
-    'Pod',
-    { name: 'p', labels: { app: 'p' }, annotations: { 'kubernetes.io/egress-bandwidth': '1M' } },
-    { containers, securityContext: { sysctls: [{ name: 'net.core.somaxconn', value: '77' }] } },
+  const securityContext = { sysctls: [{ name: 'net.core.somaxconn', value: '77' }] };
+  const defaultBackend = { service: { name: 's', port: { number: 80 } } };
+  await node.apply(
+    demoPod('p', { securityContext }, { annotations: { 'kubernetes.io/egress-bandwidth': '1M' } }),
+    service('s', { type: 'NodePort', selector: { app: 'p' } }),
+    object('networking.k8s.io/v1', 'Ingress', 'i', { spec: { defaultBackend } }),
+    object('v1', 'Node', 'silent', { spec: {} }),
   );
-  await create(
-    'v1',
-    'Service',
-    { name: 's' },
-    { type: 'NodePort', selector: { app: 'p' }, ports: [{ port: 80, targetPort: 8080 }] },
-  );
-  await create(
-    'networking.k8s.io/v1',
-    'Ingress',
-    { name: 'i' },
-    { defaultBackend: { service: { name: 's', port: { number: 80 } } } },
-  );
-  await create('v1', 'Node', { name: 'silent' }, {});
 
   await t.test('the times for a lost node', async (t) => {
     t.match((await get('pod', 'p')).spec.tolerations, [
@@ -225,7 +209,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   await t.test('a LoadBalancer Service answers at the second interface', async (t) => {
     const spec = { type: 'LoadBalancer', allocateLoadBalancerNodePorts: false, selector: { app: 'p' } };
-    await create('v1', 'Service', { name: 'lb' }, { ...spec, ports: [{ port: 8099, targetPort: 8080 }] });
+    await node.apply(service('lb', { ...spec, ports: [{ port: 8099, targetPort: 8080 }] }));
     const answer = async () => (await fetch('http://192.0.2.2:8099', { signal: AbortSignal.timeout(5000) })).text();
     await eventuallyMatches(t, answer, /hello from p/);
   });

@@ -6,6 +6,7 @@ import { fetched } from '../../harness/fetched-programs.ts';
 import { createTestNode, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { faults } from '../../rigs/alerts/faults.ts';
 import { startPrometheus } from '../../rigs/alerts/prometheus.ts';
+import { demoPod } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 const timeout = 600_000;
@@ -47,15 +48,7 @@ await t.test('the rules load, their metrics are scraped, and promtool accepts ev
   await node.start(180_000);
   const prometheus = await startPrometheus(t, node, node.namespace);
   // This pod gives the pages of containers and probes their samples.
-  const containers = [
-    { name: 'c', image: 'balsa.local/demo:v1', readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1 } },
-  ];
-  const pod = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { name: 'probed' },
-    spec: { containers, terminationGracePeriodSeconds: 1 },
-  };
+  const pod = demoPod('probed', { container: { readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1 } } });
   await eventually('the pod is created', () => node.apply(pod));
   await prometheus.targetsUp(2);
 

@@ -2,11 +2,14 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
+import { containerdStateDir } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
+import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { snapshotStatus } from '../../../daemon/store/snapshot/snapshot-file.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { Random } from '../../rigs/simulation/random.ts';
+import { deployment } from '../balsactl/why/manifests.ts';
 
 /** What survives: an orderly stop, kill -9 at random moments of a rolling update, and kill -9 of containerd. */
 requireRoot();
@@ -15,22 +18,9 @@ t.jobs = 1;
 
 const node = createTestNode(t);
 
-const deployment = (version: string): string => `
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: survivor }
-spec:
-  replicas: 3
-  selector: { matchLabels: { app: survivor } }
-  template:
-    metadata: { labels: { app: survivor } }
-    spec:
-      terminationGracePeriodSeconds: 1
-      containers:
-        - name: main
-          image: balsa.local/demo:${version}
-          readinessProbe: { httpGet: { path: /, port: 8080 }, periodSeconds: 1 }
-`;
+const readinessProbe = { httpGet: { path: '/', port: 8080 }, periodSeconds: 1 };
+const survivor = (version: string) =>
+  deployment('survivor', { container: { image: `balsa.local/demo:${version}`, readinessProbe } }, { replicas: 3 });
 
 interface RunningContainer {
   readonly pod: string;
@@ -39,12 +29,9 @@ interface RunningContainer {
 
 /** Containers that really run, from containerd itself: nothing that the API says can hide a leak here. */
 async function runningContainers(): Promise<RunningContainer[]> {
-  const socket = await node.namespace.exec([
-    'sh',
-    '-c',
-    `find ${node.runDir} /run/balsa-* -name containerd.sock 2>/dev/null | head -1`,
-  ]);
-  const listed = await node.namespace.exec(['ctr', '-a', socket.trim(), '-n', 'k8s.io', 'tasks', 'list']);
+  const socket = join(containerdStateDir(node.dataDir, node.runDir), 'containerd.sock');
+  const ctr = (...args: string[]) => node.namespace.exec(['ctr', '-a', socket, '-n', 'k8s.io', ...args]);
+  const listed = await ctr('tasks', 'list');
   const running = listed
     .trim()
     .split('\n')
@@ -54,9 +41,7 @@ async function runningContainers(): Promise<RunningContainer[]> {
     .map(([id = '']) => id);
   const containers = await Promise.all(
     running.map(async (id) => {
-      const info = JSON.parse(
-        await node.namespace.exec(['ctr', '-a', socket.trim(), '-n', 'k8s.io', 'containers', 'info', id]),
-      ) as { Labels: Record<string, string> };
+      const info = JSON.parse(await ctr('containers', 'info', id));
       return { id, kind: info.Labels['io.cri-containerd.kind'], pod: info.Labels['io.kubernetes.pod.name'] ?? '' };
     }),
   );
@@ -70,7 +55,7 @@ const podNames = async (): Promise<string[]> =>
 
 await t.test('pods live through an orderly stop and are adopted by the next start', async (t) => {
   await node.start();
-  await node.apply(deployment('v1'));
+  await node.apply(survivor('v1'));
   await node.kubectl(['rollout', 'status', 'deployment/survivor', '--timeout=90s']);
   const before = await runningContainers();
   t.equal(before.length, 3);
@@ -124,7 +109,7 @@ await t.test('pods live through an orderly stop and are adopted by the next star
 await t.test('kill -9 at random moments of a rolling update: it completes, nothing leaks or runs twice', async (t) => {
   const random = new Random(seed);
   for (const [round, version] of ['v2', 'v1', 'v2'].entries()) {
-    await node.apply(deployment(version));
+    await node.apply(survivor(version));
     const wait = random.below(2500);
     t.comment(`round ${round}: killed after ${wait} ms`);
     await new Promise((resolve) => setTimeout(resolve, wait));
@@ -178,15 +163,8 @@ await t.test('a deleted Node gets its range back, and the DNS metrics are served
 });
 
 await t.test('--stop-all leaves nothing running, and a start brings the pods back', async (t) => {
-  const stopAll = (dataDir: string, runDir: string) =>
-    node.namespace.exec([
-      process.execPath,
-      'dist/balsad.js',
-      '--stop-all',
-      `--data-dir=${dataDir}`,
-      `--run-dir=${runDir}`,
-    ]);
-  await t.rejects(stopAll(`${node.directory}/other`, node.runDir), /nothing was stopped/);
+  const ofOther = [`--data-dir=${node.directory}/other`, `--run-dir=${node.runDir}`];
+  await t.rejects(node.namespace.exec([...node.programs.balsad, '--stop-all', ...ofOther]), /nothing was stopped/);
   const before = await podNames();
   // A kill -9 during a container's start fails that start, so a pod may have restarted already.
   const restarts = (await node.kubectl(['get', 'pods', '-o', 'jsonpath={..restartCount}'])).split(' ').map(Number);
@@ -197,33 +175,21 @@ await t.test('--stop-all leaves nothing running, and a start brings the pods bac
   t.notMatch(await node.namespace.exec(['nft', 'list', 'tables']), 'balsa');
   await node.start();
   const rows = restarts.map((count) => `\\S+ +1/1 +Running +${count + 1} .*\n`);
-  await eventually('each pod has restarted once more', async () => {
-    const table = await node.kubectl(['get', 'pods', '--no-headers']);
-    if (!new RegExp(`^${rows.join('')}$`).test(table)) throw new Error(table);
-    return true;
-  });
+  await eventuallyMatches(t, () => node.kubectl(['get', 'pods', '--no-headers']), new RegExp(`^${rows.join('')}$`));
   t.same(await podNames(), before);
 });
 
 await t.test('--clean removes everything, once that is confirmed', async (t) => {
   t.equal(await node.stop(), 0);
-  const [program = '', args = []] = [
-    process.execPath,
-    ['dist/balsad.js', '--clean', `--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`, `--node-name=${node.name}`],
-  ];
-  await t.rejects(
-    node.namespace.exec([program, ...args]),
-    /the cluster's only server.*add --yes/s,
-    'without a terminal',
-  );
+  await t.rejects(node.balsad('--clean'), /the cluster's only server.*add --yes/s, 'without a terminal');
   t.ok(existsSync(`${node.dataDir}/store`));
 
-  await node.namespace.exec([program, ...args, '--keep-volumes']);
+  await node.balsad('--clean', '--keep-volumes');
   const saved = readdirSync(`${node.dataDir}/snapshots`).find((name) => name.startsWith('before-clean-'));
   const { totalKeys } = await snapshotStatus(`${node.dataDir}/snapshots/${saved}`);
   t.ok(totalKeys > 100, `--keep-volumes saves the store, and so need not ask: ${totalKeys} keys`);
 
-  await node.namespace.exec([program, ...args, '--yes']);
+  await node.balsad('--clean', '--yes');
   t.equal((await node.namespace.exec(['nft', 'list', 'tables'])).includes('balsa'), false);
   t.equal((await node.namespace.exec(['ip', '-o', 'link'])).includes('balsa0'), false);
   t.same(node.ownProcesses(), []);

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { openCheckpoint } from '../../../daemon/offline/checkpoint-client.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
+import { demoPod, shell } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(900_000);
@@ -17,18 +17,12 @@ const within = eventuallyWithin(120_000);
 const starts = join(first.directory, 'starts');
 const startsOf = (name: string) => readFileSync(join(starts, name), 'utf8');
 const countingPod = (name: string) =>
-  pod(name, {
+  demoPod(name, {
     automountServiceAccountToken: false,
-    terminationGracePeriodSeconds: 1,
     volumes: [{ name: 'starts', hostPath: { path: starts, type: 'DirectoryOrCreate' } }],
-    containers: [
-      {
-        name,
-        image: 'balsa.local/demo:v1',
-        command: ['sh', '-c', `echo -n x >>/starts/${name}; exec sleep 9999`],
-        volumeMounts: [{ name: 'starts', mountPath: '/starts' }],
-      },
-    ],
+    ...shell(`echo -n x >>/starts/${name}; exec sleep 9999`, {
+      volumeMounts: [{ name: 'starts', mountPath: '/starts' }],
+    }),
   });
 
 await t.test('only the pods that the cluster still has start', async (t) => {
