@@ -250,10 +250,10 @@ function caHandlers(options: ControlServerOptions): Handlers<AuthoritiesService>
   };
   return {
     rotate: streaming<RotateAuthoritiesRequest, RotateAuthoritiesStep>(
-      (caller, { force }, signal) => {
+      (_, { force }, signal) => {
         const own = ownServer();
         const send = stepSender(own, options.access);
-        return rotateCas({ client: own.client, caller, store, send, force, signal });
+        return rotateCas({ client: own.client, access: options.access, store, send, force, signal });
       },
       { onlyAdministrators: 'rotate the CAs', outlivesCredential: true },
     ),

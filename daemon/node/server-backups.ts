@@ -14,10 +14,12 @@ import { scheduleUser } from '../volumes/backups/restic/backups.ts';
 import { keepCacheAbove } from '../volumes/backups/restic/cache.ts';
 import { staleLockMs } from '../volumes/backups/restic/run-restic.ts';
 import { backupOriginOf } from '../volumes/backups/rules/backup-ownership.ts';
+import { nodeTrash } from '../volumes/entries/leader/index.ts';
 import { administrator } from './identities.ts';
 import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
-import { trashOfNodes } from './server-trash.ts';
+import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
+import { openKubelets } from './server-kubelets.ts';
 import { gatewayOf } from './server-volumes.ts';
 
 export async function startVolumeBackups(
@@ -59,9 +61,10 @@ export async function startVolumeBackups(
   });
   const events = createEventRecorder(client, { component: 'balsa-volumes', logger });
   const controller = new BackupController({ config: backupConfig, actions, client, informers, events, clock, logger });
+  const kubelets = openKubelets(clientTlsOf(pki, pki.leaves.admin), api.kubeletDialer, context)(client);
   const ofTrash = backUpTrash({
     ...{ ...backupConfig, store: running, dataDir: config.dataDir, client, informers, clock, logger },
-    trash: trashOfNodes(pki, client, api.kubeletDialer),
+    trash: nodeTrash(kubelets, () => gatewaySecretOf(pki)),
     gateway: gatewayOf(pki),
     isServer: async (node) => (await serverNamesOf({ running })).includes(node),
   });

@@ -21,14 +21,13 @@ import { inProcessCaller, type RestCaller, type RestEndpoint } from '../rpc/rest
 import type { RunningSchedule } from '../snapshots/snapshot-schedule.ts';
 import { startSnapshotSchedule } from '../snapshots/snapshot-schedule.ts';
 import { live } from '../transport/tls/live.ts';
-import { liveAgent } from '../transport/tls/live-agent.ts';
 import { readState } from '../volumes/backups/rules/backup-state.ts';
-import { runCallersJob } from '../volumes/entries/leader/index.ts';
+import { type Kubelets, nodeTrash, runCallersJob } from '../volumes/entries/leader/index.ts';
 import { auditOptionsOf } from './audit-options.ts';
 import { administrator } from './identities.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
-import { clientTlsOf } from './server-api.ts';
-import { trashOfNodes } from './server-trash.ts';
+import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
+import { openKubelets } from './server-kubelets.ts';
 import { reportOf } from './support/report.ts';
 
 export type EarlyControl = ReturnType<typeof openControlEarly>;
@@ -105,6 +104,11 @@ export function startEarlyControl(
   });
   onStop(() => filters.stop());
   const server = serverOf(needs.store.running, { config, node, state });
+  const dialerFor: Kubelets['dialerFor'] = (name, address) => {
+    if (state.kubeletDialer === undefined) throw apiError('ServiceUnavailable', 'this server is starting');
+    return state.kubeletDialer(name, address);
+  };
+  const kubeletsFor = openKubelets(clientTlsOf(pki, pki.leaves.admin), dialerFor, { config, onStop });
   const control = openControlEarly({
     config,
     snapshots: needs.snapshots,
@@ -128,17 +132,8 @@ export function startEarlyControl(
     settings: () => state.serverSettings,
     sharedPlugins: () => state.sharedPlugins,
     ownReport: (request) => reportOf({ config, env: process.env, components: node.components }, request),
-    trashOfNodes: (client) =>
-      trashOfNodes(pki, client, (name, address) => {
-        if (state.kubeletDialer === undefined) throw apiError('ServiceUnavailable', 'this server is starting');
-        return state.kubeletDialer(name, address);
-      }),
-    async runVolumeJob(client, job, caller, signal) {
-      const { kubeletDialer: dialerFor } = state;
-      if (dialerFor === undefined) throw apiError('ServiceUnavailable', 'this server is starting');
-      const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
-      return runCallersJob({ client, agent, dialerFor }, job, caller, signal).finally(() => agent.destroy());
-    },
+    trashOfNodes: (client) => nodeTrash(kubeletsFor(client), () => gatewaySecretOf(pki)),
+    runVolumeJob: (client, job, caller, signal) => runCallersJob(kubeletsFor(client), job, caller, signal),
     async trySettings(settings, changed) {
       const { clusterOf } = await import('../health/notifications/receiver.ts');
       const { trySettings } = await import('./try-settings.ts');

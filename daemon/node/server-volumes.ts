@@ -5,7 +5,6 @@ import { systemClock } from '../lib/clock.ts';
 import type { ComponentProblem } from '../lib/components/component.ts';
 import type { LivePki } from '../pki/live-pki.ts';
 import { live } from '../transport/tls/live.ts';
-import { liveAgent } from '../transport/tls/live-agent.ts';
 import { missingBackupsWarning } from '../volumes/backups/rules/missing-backups.ts';
 import {
   cloneSteps,
@@ -24,6 +23,7 @@ import { administrator } from './identities.ts';
 import { serverNamesOf, withInformers } from './leader.ts';
 import type { NodeContext, NodeNeeds } from './node-env.ts';
 import { clientTlsOf, gatewaySecretOf } from './server-api.ts';
+import { openKubelets } from './server-kubelets.ts';
 import { startVolumeReplication } from './server-replication.ts';
 
 /** What an agent needs to reach the backup gateway. */
@@ -47,8 +47,6 @@ export async function startVolumeOperations(
     isServer: async (node) => (await serverNamesOf(store)).includes(node),
   });
   const client = leader.clientFor({ ...administrator, name: 'system:balsa-volumes' });
-  const agent = liveAgent(clientTlsOf(pki, pki.leaves.admin));
-  onStop(() => agent.destroy());
   const kubelet = context.later('kubelet');
   const ownJobs = (node: string): StreamJobs | undefined => {
     try {
@@ -57,7 +55,7 @@ export async function startVolumeOperations(
       return undefined; // The kubelet is down, which the request to it reports.
     }
   };
-  const kubelets = { client, agent, dialerFor: api.kubeletDialer, ownJobs };
+  const kubelets = { ...openKubelets(clientTlsOf(pki, pki.leaves.admin), api.kubeletDialer, context)(client), ownJobs };
   const replication = startVolumeReplication({ store, informers }, kubelets, context);
   onStop(() => replication.stop());
   const secret = (): string => gatewaySecretOf(pki);

@@ -5,9 +5,12 @@ import t, { type Test } from 'tap';
 import { NodeRelease, UpgradeStep, UpgradesService } from '../../proto/generated/balsa/control/v1/upgrades.ts';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
+import { nodes, serviceaccounts } from '../apimachinery/types/resources.ts';
+import { FakeClient } from '../client/testing/fake-client.ts';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
 import { askWitness } from '../node-loss/verdicts/witness.ts';
+import { stalePods } from '../pki/ca-rotation/pods.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
 import { dialTcp } from '../transport/dial.ts';
 import { startGrpcServer } from '../transport/grpc/server.ts';
@@ -108,4 +111,18 @@ t.test('a witness that fails knows nothing, and only one without a reply is miss
   t.strictSame(await ask(await startAgent(t, () => [500, 'silent'])), ['unknown', 'unknown']);
   const silent = await startAgent(t, () => undefined);
   await t.rejects(askWitness(accessAt(), silent, ['a'], AbortSignal.timeout(200)), /does not answer/);
+});
+
+t.test("a node's list of stale pods is read up to a limit, and a deleted node has none", async (t) => {
+  const client = new FakeClient();
+  const pending = () => stalePods({ client, access: accessAt(), signal }, ['n'], { step: 's', keyId: 'k' })();
+  t.strictSame(await pending(), []);
+
+  let reply = JSON.stringify([{ namespace: 'shop', name: 'web', serviceAccount: 'default' }]);
+  client.seed(nodes, await startAgent(t, (path) => [path === '/pod-credentials?step=s&keyId=k' ? 200 : 404, reply]));
+  client.seed(serviceaccounts, { metadata: { namespace: 'shop', name: 'default' } });
+  t.strictSame(await pending(), [{ name: 'pod shop/web' }]);
+
+  reply = 'x'.repeat(17 << 20);
+  t.match(await pending(), [{ name: 'the pods of n', reason: /is larger than/ }]);
 });

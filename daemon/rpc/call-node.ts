@@ -5,6 +5,7 @@
 //
 // The node sees only the administrator, so check the user's rights first. What a user of `nodes/proxy` may ask goes
 // through the API instead, at `kubeletProxyPath` of rest-caller.ts.
+import type { Agent } from 'node:https';
 import { checkServerIdentity, type TLSSocket } from 'node:tls';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { apiError, isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
@@ -48,9 +49,18 @@ interface CallOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
   readonly maxReplyBytes?: number;
+  /**
+   * Keeps the connection to a kubelet for the next call, and presents the administrator's certificate. Only for a
+   * request that may arrive twice: it is sent again if a kept connection turns out closed.
+   */
+  readonly agent?: Agent;
+  /** The request is sent only to a kubelet that proves that it runs on a server. */
+  readonly isForServer?: boolean | undefined;
 }
 
-interface Call extends Required<CallOptions> {
+interface Call extends CallOptions {
+  readonly signal: AbortSignal;
+  readonly maxReplyBytes: number;
   readonly path: string;
   readonly body: Buffer;
 }
@@ -134,6 +144,21 @@ function refuseManyFields(reply: Buffer): void {
   }
 }
 
+/**
+ * Makes a dialer accept only the kubelet of a server. The node's name is no proof: an agent may have had that name
+ * earlier, and kept its certificates. So the certificate must also be valid for localhost, which is true only of those
+ * that a server issues to itself.
+ */
+const toServer = (dialer: Dialer): Dialer => ({
+  key: `${dialer.key} as a server`,
+  dial: (signal) => dialer.dial(signal),
+  tls: {
+    checkServerIdentity: (host, certificate) =>
+      (dialer.tls?.checkServerIdentity ?? checkServerIdentity)(host, certificate) ??
+      (checkServerIdentity('localhost', certificate) && new Error("an agent answers under this server's name")),
+  },
+});
+
 async function callKubelet({ tls, kubeletDialer }: NodeAccess, node: Node, call: Call): Promise<Buffer> {
   const address = kubeletAddressOf(node);
   if (address === undefined) throw apiError('ServiceUnavailable', 'it has reported no address');
@@ -142,9 +167,11 @@ async function callKubelet({ tls, kubeletDialer }: NodeAccess, node: Node, call:
 
   const { body, signal } = call;
   const path = kubeletPaths[call.path] ?? call.path;
-  const agent = new DialingAgent({ ca: tls.ca, cert: tls.cert, key: tls.key });
+  const isKept = call.agent !== undefined;
+  const agent = call.agent ?? new DialingAgent({ ca: tls.ca, cert: tls.cert, key: tls.key });
   try {
-    const request = { ...address, dialer, agent, method: 'POST', path, body, signal };
+    const route = { ...address, agent, dialer: call.isForServer ? toServer(dialer) : dialer };
+    const request = { ...route, method: 'POST', path, body, signal, isIdempotent: isKept };
     const response = await sendRequest({ ...request, timeoutMs: 'none' });
     const reply = await bodyOf(response, call.maxReplyBytes);
     if (response.statusCode !== 200)
@@ -152,12 +179,13 @@ async function callKubelet({ tls, kubeletDialer }: NodeAccess, node: Node, call:
     if (call.path in kubeletPaths) refuseManyFields(reply);
     return reply;
   } finally {
-    agent.destroy();
+    if (!isKept) agent.destroy();
   }
 }
 
 /**
- * Makes one call, on a connection of its own. Rejects with an ApiError whose message speaks of the node as "it":
+ * Makes one call, by default on a connection of its own. Rejects with an ApiError whose message speaks of the node
+ * as "it":
  *
  * - `ServiceUnavailable`: the node was not reached, has not replied in time, or cannot answer now.
  * - `BadRequest`: it has refused. `NotFound`: its kubelet does not serve the method.
@@ -168,11 +196,11 @@ export async function callNode<In extends object, Out>(
   node: Server | Node,
   { path, requestSerialize, responseDeserialize }: NodeMethod<In, Out>,
   request: NoInfer<In>,
-  { timeoutMs, signal = new AbortController().signal, maxReplyBytes = maxMessageBytes }: CallOptions,
+  { timeoutMs, signal = new AbortController().signal, maxReplyBytes = maxMessageBytes, ...options }: CallOptions,
 ): Promise<Out> {
   // A server passes some requests on to the node that they name, unless they have been passed on already.
   const body = requestSerialize(isServer(node) && 'forwarded' in request ? { ...request, forwarded: true } : request);
-  const call = { path, body, timeoutMs, maxReplyBytes, signal: withTimeout(signal, timeoutMs) };
+  const call = { ...options, path, body, timeoutMs, maxReplyBytes, signal: withTimeout(signal, timeoutMs) };
   try {
     return responseDeserialize(
       await (isServer(node) ? callServer(access, node, call) : callKubelet(access, node, call)),

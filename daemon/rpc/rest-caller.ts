@@ -39,7 +39,7 @@ export interface RestEndpoint {
 }
 
 /** The path of a kubelet's route behind the API's proxy, which authorizes the caller for `nodes/proxy`. */
-export function kubeletProxyPath(node: string, route: 'images' | 'image-source' | 'pod-credentials'): string {
+export function kubeletProxyPath(node: string, route: 'images' | 'image-source'): string {
   if (/^[a-z0-9][a-z0-9.-]*$/.test(node)) return `/api/v1/nodes/${node}/proxy/${route}`;
   throw apiError('BadRequest', `${JSON.stringify(node)} is not the name of a node`);
 }

@@ -2,10 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import t from 'tap';
-import type { ApiClient } from '../client/api-client.ts';
 import { listImages, removeImage } from '../control-api/images.ts';
 import { writeObject } from '../control-api/objects.ts';
-import { stalePods } from '../pki/ca-rotation/pods.ts';
 import type { RestCaller, RestRequest } from './rest-caller.ts';
 import { failure, jsonOf } from './rest-response.ts';
 
@@ -52,14 +50,6 @@ t.test('a silent node is not waited for without end', async (t) => {
   } as unknown as RestCaller;
   await t.rejects(listImages(silent, { node: 'a' }), /did not answer within/);
   await t.rejects(removeImage(silent, { node: 'a', name: 'web' }), /did not answer within/);
-});
-
-t.test("a node's list of stale pods is read up to a limit", async (t) => {
-  const body = flood();
-  const context = { client: {} as ApiClient, caller: answering(body), signal: new AbortController().signal };
-  const wanted = {} as Parameters<typeof stalePods>[2];
-  t.match(await stalePods(context, ['a'], wanted)(), [{ name: 'the pods of a', reason: /too large/ }]);
-  t.ok(isCutOff(body));
 });
 
 t.test('a refusal is read up to a limit, and keeps its code', async (t) => {

@@ -1,13 +1,12 @@
-import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { configmaps, namespaces, nodes, pods, serviceaccounts } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
-import { kubeletProxyPath, type RestCaller, type RestRequest } from '../../rpc/rest-caller.ts';
-import { boundedText } from '../../rpc/rest-response.ts';
+import { callNode, type NodeAccess, type NodeMethod } from '../../rpc/call-node.ts';
 import { hasReached, type RotationStep } from '../../transport/tls/rotation-step.ts';
 import type { Pending } from './waiter.ts';
 
-const timeoutMs = 10_000;
+const limits = { timeoutMs: 10_000, maxReplyBytes: 16 << 20 };
 
 /** As the kubelet's `/pod-credentials` answers. */
 interface StalePod {
@@ -16,17 +15,17 @@ interface StalePod {
   readonly serviceAccount: string;
 }
 
-async function refreshCredentials(
-  caller: RestCaller,
-  node: string,
-  signal: AbortSignal,
-  query: RestRequest['query'],
-): Promise<StalePod[]> {
-  signal.throwIfAborted();
-  const path = kubeletProxyPath(node, 'pod-credentials');
-  const { body } = await caller.stream({ method: 'POST', path, query, signal: AbortSignal.timeout(timeoutMs) });
-  return JSON.parse(await boundedText(body)) as StalePod[];
+interface Wanted {
+  readonly step: RotationStep;
+  readonly keyId: string | undefined;
 }
+
+/** The kubelet reads what is wanted from the query. */
+const refreshCredentials = ({ step, keyId }: Wanted): NodeMethod<object, StalePod[]> => ({
+  path: `/pod-credentials?${new URLSearchParams({ step, ...(keyId !== undefined && { keyId }) })}`,
+  requestSerialize: () => Buffer.alloc(0),
+  responseDeserialize: (reply) => JSON.parse(reply.toString()),
+});
 
 export async function nodesWithPods(client: ApiClient): Promise<string[]> {
   const used = new Set((await client.list(pods)).items.map(({ spec }) => spec.nodeName));
@@ -44,21 +43,24 @@ export async function unpublishedCas(client: ApiClient, step: RotationStep): Pro
 
 /** Returns a poll that has the kubelets refresh their pods' CAs and tokens, until the files show it. */
 export function stalePods(
-  { client, caller, signal }: { client: ApiClient; caller: RestCaller; signal: AbortSignal },
+  { client, access, signal }: { client: ApiClient; access: NodeAccess; signal: AbortSignal },
   names: readonly string[],
-  wanted: { readonly step: RotationStep; readonly keyId: string | undefined },
+  wanted: Wanted,
 ): () => Promise<Pending[]> {
   const left = new Set(names);
   const ask = async (node: string): Promise<Pending[]> => {
     const pending: Pending[] = [];
     try {
+      const kubelet = await unlessNotFound(client.get(nodes, { name: node }));
+      const stale = kubelet
+        ? await callNode(access, kubelet, refreshCredentials(wanted), {}, { ...limits, signal })
+        : [];
       // Without its account a pod gets no new token, and has no access to lose.
-      for (const { namespace, name, serviceAccount } of await refreshCredentials(caller, node, signal, wanted))
+      for (const { namespace, name, serviceAccount } of stale)
         if (await unlessNotFound(client.get(serviceaccounts, { namespace, name: serviceAccount })))
           pending.push({ name: `pod ${namespace}/${name}` });
     } catch (error) {
-      const isNodeGone = isApiError(error, 'NotFound') && !(await unlessNotFound(client.get(nodes, { name: node })));
-      if (!isNodeGone) pending.push({ name: `the pods of ${node}`, reason: errorMessage(error) });
+      pending.push({ name: `the pods of ${node}`, reason: errorMessage(error) });
     }
     if (pending.length === 0) left.delete(node);
     return pending;

@@ -11,7 +11,7 @@ import { renewClaim } from '../../external-etcd/cluster-claim.ts';
 import { type ClusterStore, isExternal } from '../../external-etcd/cluster-store.ts';
 import { deleteAllTokens } from '../../membership/join/bootstrap-tokens.ts';
 import { caStepAnnotation } from '../../membership/join/server-list.ts';
-import type { RestCaller } from '../../rpc/rest-caller.ts';
+import type { NodeAccess } from '../../rpc/call-node.ts';
 import { type Phase, phases, type RotationStep, stepOf } from '../../transport/tls/rotation-step.ts';
 import { type ClusterKeys, createClusterKeys } from '../rotation.ts';
 import { confirmedBy, recordStep, requireCurrentStep, rotationKey } from '../rotation-record.ts';
@@ -24,7 +24,7 @@ export interface RotationOptions {
   /** May do everything. */
   readonly client: ApiClient;
   /** Reaches the kubelets. */
-  readonly caller: RestCaller;
+  readonly access: NodeAccess;
   readonly store: ClusterStore;
   readonly send: SendStep;
   readonly force: boolean;

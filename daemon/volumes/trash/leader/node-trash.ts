@@ -33,13 +33,12 @@ function recordOf(entry: TrashEntry, node: string, secret: string): ClaimRecord 
 }
 
 export function nodeTrash(kubelets: Kubelets, secret: () => string): NodeTrash {
-  const onAnswer = async (): Promise<void> => {};
   return {
     async list(node, namespace, signal) {
       const entries: VerifiedEntry[] = [];
       for (let page = 0, after = ''; page < maxPages; page++) {
         const request = { volume: '', operation: randomUUID(), job: 'list-trash', input: { namespace, after } };
-        const listing = (await runJob(kubelets, node, request, { signal, onAnswer })) as TrashListing;
+        const listing = (await runJob(kubelets, node, request, { signal })) as TrashListing;
         for (const entry of listing.entries.filter(isWhole))
           if ([entry.namespace, ''].includes(namespace))
             entries.push({ ...entry, node, record: recordOf(entry, node, secret()) });
@@ -49,9 +48,9 @@ export function nodeTrash(kubelets: Kubelets, secret: () => string): NodeTrash {
       return { entries, isComplete: false };
     },
     async erase({ node, id }, signal) {
-      await runJob(kubelets, node, { volume: '', operation: id, job: 'erase-trash' }, { signal, onAnswer });
+      await runJob(kubelets, node, { volume: '', operation: id, job: 'erase-trash' }, { signal });
     },
     backUp: ({ node, id }, input, signal) =>
-      runJob(kubelets, node, { volume: '', operation: id, job: 'back-up-trash', input }, { signal, onAnswer }),
+      runJob(kubelets, node, { volume: '', operation: id, job: 'back-up-trash', input }, { signal }),
   };
 }

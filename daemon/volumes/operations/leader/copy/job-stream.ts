@@ -1,21 +1,27 @@
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { apiError } from '../../../../apimachinery/api-error.ts';
+import { kubeletAddressOf } from '../../../../apimachinery/node-addresses.ts';
+import { nodes } from '../../../../apimachinery/types/resources.ts';
 import { relay } from '../../../../lib/bulk-chunks.ts';
 import { errorMessage } from '../../../../lib/errors.ts';
-import { openRequest, readText } from '../../../../transport/http/client.ts';
+import { type HttpRequest, openRequest, readText } from '../../../../transport/http/client.ts';
 import { DialingAgent } from '../../../../transport/http/dialer.ts';
 import { type JobRequest, jobStreamProtocol, volumeJobsPath } from '../../rules/job.ts';
-import { type Kubelets, kubeletOf, runJob, StepFailed } from '../node-jobs.ts';
+import { type Kubelets, runJob, StepFailed } from '../node-jobs.ts';
 
 const connectTimeoutMs = 20_000;
 const maxRefusalBytes = 10_000;
 
-function upgrade(
-  kubelet: Awaited<ReturnType<typeof kubeletOf>>,
-  job: JobRequest,
-  signal: AbortSignal,
-): Promise<Duplex> {
+type Kubelet = Pick<HttpRequest, 'host' | 'port' | 'dialer' | 'agent'>;
+
+async function kubeletOf({ client, agent, dialerFor }: Kubelets, name: string): Promise<Kubelet> {
+  const address = kubeletAddressOf(await client.get(nodes, { name }));
+  if (address === undefined) throw new Error('it has reported no address');
+  return { ...address, agent, dialer: dialerFor(name, address) };
+}
+
+function upgrade(kubelet: Kubelet, job: JobRequest, signal: AbortSignal): Promise<Duplex> {
   return new Promise((resolve, reject) => {
     const request = openRequest('https', {
       ...kubelet,
@@ -76,7 +82,7 @@ export async function runCallersJob(
   caller: Duplex | undefined,
   signal: AbortSignal,
 ): Promise<unknown> {
-  const run = () => runJob(kubelets, node, request, { signal, onAnswer: async () => {} });
+  const run = () => runJob(kubelets, node, request, { signal });
   let stream: Duplex | undefined;
   try {
     if (caller === undefined) return await run();

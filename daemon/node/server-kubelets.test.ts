@@ -1,10 +1,10 @@
 import { createServer } from 'node:https';
 import { connect } from 'node:net';
 import t from 'tap';
-import { listenOnLoopback } from '../../../lib/testing/listen.ts';
-import { DialingAgent } from '../../../transport/http/dialer.ts';
-import { createCa, issue } from '../../../transport/tls/certificate.ts';
-import { runJob } from './node-jobs.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
+import { createCa, issue } from '../transport/tls/certificate.ts';
+import { runJob } from '../volumes/operations/leader/node-jobs.ts';
+import { openKubelets } from './server-kubelets.ts';
 
 const ca = await createCa('test', new Date());
 
@@ -15,14 +15,14 @@ async function startKubelet(t, ...names) {
     response.end(JSON.stringify({ state: 'Done', result: ++kubelet.requests })),
   );
   const port = await listenOnLoopback(server);
-  const agent = new DialingAgent({ ca: ca.cert, keepAlive: true });
   t.teardown(() => server.close().closeAllConnections());
   const status = {
     addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
     daemonEndpoints: { kubeletEndpoint: { Port: port } },
   };
   const dialerFor = (key, address) => ({ key, dial: async () => connect(address) });
-  const kubelets = { client: { get: async () => ({ status }) }, agent, dialerFor };
+  const client = { get: async () => ({ metadata: { name: 'n' }, status }) };
+  const kubelets = openKubelets({ ca: ca.cert }, dialerFor, { onStop: (stop) => t.teardown(stop) })(client);
   return (input) => runJob(kubelets, 'n', { input }, { signal: new AbortController().signal });
 }
 
