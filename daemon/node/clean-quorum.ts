@@ -8,12 +8,8 @@ async function countVoters(directory: string): Promise<number> {
   // The import is dynamic, so that an agent does not load RocksDB.
   const { openStore } = await import('../store/embedded/native.ts');
   const { storedConfig } = await import('../raft/replica-disk.ts');
-  const store = openStore(directory, { create: false });
-  try {
-    return storedConfig(store).voters.length;
-  } finally {
-    store.close();
-  }
+  using store = openStore(directory, { create: false });
+  return storedConfig(store).voters.length;
 }
 
 export const isMemberOfStore = (dataDir: string): boolean =>

@@ -264,11 +264,7 @@ export class MemoryStore implements Store {
     const at = request.revision ? request.revision : current;
     if (at > current) throw storeError('future_revision');
     if (at < this.#compactRevision) throw storeError('compacted');
-    const found: KeyValue[] = [];
-    for (const name of this.#namesIn(request)) {
-      const kv = this.#at(name, at);
-      if (kv !== undefined) found.push(kv);
-    }
+    const found = this.#keyValuesIn(request, at);
     const count = found.length;
     if (request.countOnly) return { revision: current, kvs: [], more: false, count };
     let kvs = found.filter(
@@ -313,17 +309,13 @@ export class MemoryStore implements Store {
   }
 
   #deleteRange(request: DeleteRangeRequest, writing: Writing): { deleted: number; prevKvs: KeyValue[] } {
-    const prevKvs: KeyValue[] = [];
-    let deleted = 0;
-    for (const name of this.#namesIn(request)) {
-      const previous = this.#at(name);
-      if (previous === undefined) continue;
-      deleted++;
-      if (request.prevKv) prevKvs.push(previous);
-      this.#leases.get(previous.lease)?.keys.delete(name);
+    const found = this.#keyValuesIn(request);
+    for (const { key, lease } of found) {
+      const name = key.toString('latin1');
+      this.#leases.get(lease)?.keys.delete(name);
       this.#record({ revision: writing.revision, name, kv: undefined }, writing);
     }
-    return { deleted, prevKvs };
+    return { deleted: found.length, prevKvs: request.prevKv ? found : [] };
   }
 
   #choosePath(request: TxnRequest, path: Map<TxnRequest, boolean>): void {
@@ -358,11 +350,7 @@ export class MemoryStore implements Store {
   }
 
   #compare(compare: Compare): boolean {
-    const found: KeyValue[] = [];
-    for (const name of this.#namesIn(compare)) {
-      const kv = this.#at(name);
-      if (kv !== undefined) found.push(kv);
-    }
+    const found = this.#keyValuesIn(compare);
     if (found.length > 0) return found.every((kv) => holds(compare, kv));
     // A missing key has version, revisions and lease zero, but no value at all, not even the empty one.
     if ('value' in compare.target) return false;
@@ -386,11 +374,11 @@ export class MemoryStore implements Store {
     return this.#history.get(name)?.findLast((change) => change.revision <= revision)?.kv;
   }
 
-  #namesIn(range: { readonly key: Buffer; readonly rangeEnd?: Buffer }): string[] {
+  #keyValuesIn(range: { readonly key: Buffer; readonly rangeEnd?: Buffer }, revision?: number): KeyValue[] {
     const [start, end] = bounds(range);
     const from = this.#find(start);
     const to = end === undefined ? this.#names.length : this.#find(end);
-    return this.#names.slice(from, to);
+    return this.#names.slice(from, to).flatMap((name) => this.#at(name, revision) ?? []);
   }
 
   /** The position of the first name that is not below this one. */
@@ -449,19 +437,11 @@ export class MemoryStore implements Store {
         continue;
       }
       if (watcher.next > this.#revision) continue;
-      const events: WatchEvent[] = [];
-      for (let index = this.#logIndex(watcher.next); index < this.#log.length; index++) {
-        const event = this.#event(watcher, this.#log[index]!);
-        if (event !== undefined) events.push(event);
-      }
+      const delivered = this.#log.findLastIndex((change) => change.revision < watcher.next);
+      const events = this.#log.slice(delivered + 1).flatMap((change) => this.#event(watcher, change) ?? []);
       watcher.next = this.#revision + 1;
       if (events.length > 0) watcher.handler.onEvents(events, this.#revision);
     }
-  }
-
-  #logIndex(revision: number): number {
-    const last = this.#log.findLastIndex((change) => change.revision < revision);
-    return last + 1;
   }
 
   #event(watcher: MemoryWatcher, change: Change): WatchEvent | undefined {

@@ -1,4 +1,4 @@
-import type { Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './store.ts';
+import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './store.ts';
 import { storeError } from './store-error-table.ts';
 
 /** etcd's `--max-txn-ops`: how many compares, or operations of one branch, a transaction may hold. */
@@ -38,12 +38,8 @@ function isSingle(ops: readonly RequestOp[]): boolean {
 function checkTxnShape(request: TxnRequest, allowance: number): void {
   const operations = Math.max(request.compare.length, request.success.length, request.failure.length);
   if (operations > allowance) throw storeError('too_many_ops');
-  for (const compare of request.compare) checkCompare(compare);
+  if (request.compare.some(({ key }) => key.length === 0)) throw storeError('empty_key');
   for (const op of [...request.success, ...request.failure]) checkOp(op, allowance - operations);
-}
-
-function checkCompare(compare: Compare): void {
-  if (compare.key.length === 0) throw storeError('empty_key');
 }
 
 function checkOp(op: RequestOp, allowance: number): void {

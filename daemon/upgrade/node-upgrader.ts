@@ -11,7 +11,7 @@ import {
 import { apiError } from '../apimachinery/api-error.ts';
 import type { Config } from '../config/options.ts';
 import type { ComponentStatus } from '../lib/components/component.ts';
-import { errorMessage } from '../lib/errors.ts';
+import { errorMessage, ifMissing } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { Mutex } from '../lib/mutex.ts';
 import { ProgramError, runProgram } from '../lib/run-program.ts';
@@ -46,12 +46,7 @@ const ownInstallation = (): Installation => ({
   env: process.env,
 });
 
-function emptyIfMissing(error: NodeJS.ErrnoException): string {
-  if (error.code === 'ENOENT') return '';
-  throw error;
-}
-
-const textOf = async (file: string): Promise<string> => (await readFile(file, 'utf8').catch(emptyIfMissing)).trim();
+const textOf = async (file: string): Promise<string> => (await readFile(file, 'utf8').catch(ifMissing(''))).trim();
 const stateFile = (release: string, name: string): string => join(dirname(release), '.upgrade', name);
 const uploadFile = (release: string): string => join(dirname(release), '.unpack-upload');
 const isCurrent = async (release: string): Promise<boolean> =>
@@ -59,7 +54,7 @@ const isCurrent = async (release: string): Promise<boolean> =>
 const notCurrent = 'another release is installed than the one that runs: run systemctl restart balsad there';
 
 async function lastAttempt(release: string): Promise<UpgradeAttempt | undefined> {
-  const phase = await readlink(stateFile(release, 'phase')).catch(emptyIfMissing);
+  const phase = await readlink(stateFile(release, 'phase')).catch(ifMissing(''));
   if (phase === '') return undefined;
   return {
     phase,
@@ -69,7 +64,7 @@ async function lastAttempt(release: string): Promise<UpgradeAttempt | undefined>
 }
 
 async function storeChunk(file: string, { offset, chunk }: UpgradeStep): Promise<void> {
-  const handle = await open(file, constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND, 0o600);
+  await using handle = await open(file, constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND, 0o600);
   try {
     if ((await handle.stat()).size < offset) throw new Error('another upgrade has interfered with the upload');
     await handle.truncate(Number(offset));
@@ -77,8 +72,6 @@ async function storeChunk(file: string, { offset, chunk }: UpgradeStep): Promise
   } catch (error) {
     await rm(file, { force: true });
     throw error;
-  } finally {
-    await handle.close();
   }
 }
 

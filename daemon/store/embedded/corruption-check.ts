@@ -23,28 +23,17 @@ export interface CorruptionCheckOptions {
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
   readonly #timer: Periodic;
-  #checking = false;
 
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
-    this.#timer = every(options.interval, { logger: this.#options.logger }, () => this.#run());
+    const { interval, leads, logger } = options;
+    this.#timer = every(interval, { logger }, async () => {
+      if (leads()) await this.check().catch((err: unknown) => logger.warn({ err }, 'corruption check failed to run'));
+    });
   }
 
   stop(): void {
     void this.#timer.stop();
-  }
-
-  async #run(): Promise<void> {
-    const { leads, logger } = this.#options;
-    if (this.#checking || !leads()) return;
-    this.#checking = true;
-    try {
-      await this.check();
-    } catch (error) {
-      logger.warn({ err: error }, 'corruption check failed to run');
-    } finally {
-      this.#checking = false;
-    }
   }
 
   /** Raises the alarm for every member that differs; 0 stands for nobody in particular when there is no majority. */

@@ -59,7 +59,7 @@ import { DiskGuard } from './disk-guard.ts';
 import { MembershipChanges } from './membership.ts';
 import type { NativeStore, NativeWatchHub, RequestKind } from './native.ts';
 import type { RaftThread } from './raft-thread.ts';
-import { type MemberRecord, memberKeyPrefix, requestTimeoutMs } from './raft-thread-protocol.ts';
+import { loadMembers, requestTimeoutMs } from './raft-thread-protocol.ts';
 
 /** The etcd version that the store reports in its status. */
 export const etcdVersion = '3.6.0';
@@ -264,12 +264,11 @@ export class EmbeddedStore implements Store {
 
   async members(): Promise<readonly Member[]> {
     this.#assertOpen();
-    const records = this.native.scanMeta(memberKeyPrefix);
+    const records = loadMembers(this.native);
     // Read after the records: a member that is in them is in here as what it was added as, and never taken for a voter too early.
     const config = storedConfig(this.native);
     const learners = new Set([...config.learners, ...config.learnersNext]);
     return records
-      .map(([, value]) => JSON.parse(value.toString()) as MemberRecord)
       .sort((a, b) => a.id - b.id)
       .map(({ id, name, peerUrls, clientUrls }) => ({
         id: BigInt(id),

@@ -4,7 +4,6 @@ import type { Logger } from '../../lib/logger.ts';
 import type { Buckets } from '../../lib/metrics/buckets.ts';
 import { makeDurableDirectory } from '../../lib/replace-file.ts';
 import { pollUntil } from '../../lib/retry.ts';
-import type { PeerOptions } from '../../raft/peer-transport.ts';
 import { startGrpcServer } from '../../transport/grpc/server.ts';
 import type { Renewals } from '../../transport/tls/renewals.ts';
 import type { Revocations } from '../../transport/tls/revocations.ts';
@@ -23,7 +22,7 @@ import type { MembershipChanges } from './membership.ts';
 import type { NativeStore } from './native.ts';
 import { openMember } from './open-member.ts';
 import { RaftThread } from './raft-thread.ts';
-import { type MemberRecord, memberKeyPrefix, type PeerSetup, type RaftThreadSetup } from './raft-thread-protocol.ts';
+import { loadMembers, type PeerSetup, type RaftThreadSetup } from './raft-thread-protocol.ts';
 
 /** PEM certificates; `ca` is what the other side must show a certificate of. */
 export interface StoreTls {
@@ -241,8 +240,14 @@ async function closeIfCloned(native: NativeStore, identity: Identity, options: E
   const { dataDir, peerListen, peerUrls: [url] = [], logger } = options;
   if (peerListen === undefined || url === undefined) return;
   try {
-    const members = native.scanMeta(memberKeyPrefix).map(([, value]) => JSON.parse(value.toString()) as MemberRecord);
-    await refuseClonedMember({ dataDir, identity, url, members, tls: peerTls(peerListen), logger });
+    await refuseClonedMember({
+      dataDir,
+      identity,
+      url,
+      members: loadMembers(native),
+      tls: peerTls(peerListen),
+      logger,
+    });
   } catch (error) {
     native.close();
     throw error;
@@ -261,7 +266,6 @@ function threadSetup(
     memberId: identity.memberId,
     clusterId: String(identity.clusterId),
     name: nodeName,
-    clientUrls: options.clientUrls ?? [],
     heartbeatInterval: options.heartbeatInterval ?? 100,
     electionTimeout: options.electionTimeout ?? 1000,
     autoCompaction: options.autoCompaction ?? 300,
@@ -274,7 +278,7 @@ function threadSetup(
 }
 
 /** The store's thread passes all of this on to `connectPeers`. */
-function peerSetup(listen: Listen, options: EmbeddedStoreOptions): PeerSetup & Pick<PeerOptions, 'discovery'> {
+function peerSetup(listen: Listen, options: EmbeddedStoreOptions): PeerSetup {
   const [url] = options.peerUrls ?? [];
   return {
     listen: { host: listen.host, port: listen.port },

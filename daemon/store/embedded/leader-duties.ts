@@ -30,8 +30,7 @@ interface Surroundings {
  */
 export class LeaderDuties {
   readonly #around: Surroundings;
-  readonly #compaction: AutoCompaction | undefined;
-  readonly #timers: Periodic[] = [];
+  readonly #timers: Periodic[];
   readonly #reclaim: SpaceReclaim;
   #isStopped = false;
   #leads = false;
@@ -39,19 +38,17 @@ export class LeaderDuties {
 
   constructor(around: Surroundings) {
     this.#around = around;
-    this.#timers.push(
-      every(leaseIntervalMs, { logger: this.#around.logger, isAligned: true }, () => this.#mindLeases()),
-    );
-    this.#timers.push(every(2000, { logger: this.#around.logger, isAligned: true }, () => this.#mindSpace()));
-    this.#reclaim = new SpaceReclaim(around.store, around.setup.dataDir, (revision) => this.#compact(revision));
-    this.#timers.push(every(2000, { logger: around.logger, isAligned: true }, () => this.#reclaimSpace()));
-    this.#timers.push(every(idle.intervalMs, { logger: this.#around.logger }, () => this.#dropIdleCaches()));
-    this.#compaction = autoCompaction(around.setup.autoCompaction);
-    if (this.#compaction !== undefined) {
-      this.#timers.push(
-        every(this.#compaction.interval, { logger: this.#around.logger }, () => this.#compactHistory()),
-      );
-    }
+    const { store, setup, logger } = around;
+    this.#reclaim = new SpaceReclaim(store, setup.dataDir, (revision) => this.#compact(revision));
+    this.#timers = [
+      every(leaseIntervalMs, { logger, isAligned: true }, () => this.#mindLeases()),
+      every(2000, { logger, isAligned: true }, () => this.#mindSpace()),
+      every(2000, { logger, isAligned: true }, () => this.#reclaimSpace()),
+      every(idle.intervalMs, { logger }, () => this.#dropIdleCaches()),
+    ];
+    const compaction = autoCompaction(setup.autoCompaction);
+    if (compaction !== undefined)
+      this.#timers.push(every(compaction.interval, { logger }, () => this.#compactHistory(compaction)));
   }
 
   stop(): void {
@@ -137,9 +134,9 @@ export class LeaderDuties {
       );
   }
 
-  #compactHistory(): void {
+  #compactHistory(compaction: AutoCompaction): void {
     const { store } = this.#around;
-    const due = this.#compaction!.observe(performance.now(), store.state().revision);
+    const due = compaction.observe(performance.now(), store.state().revision);
     // Every member remembers the revisions; only the leader acts.
     if (due === undefined || !this.#leads || due <= store.state().compactRevision) return;
     this.#compact(due);

@@ -42,7 +42,7 @@ export class MembershipChanges {
     }
     const id = deriveMemberId('', peerUrls, `${this.#clusterId}/${Date.now()}`);
     const record = { id, name: '', peerUrls, clientUrls: [] };
-    await this.#change([{ type: isLearner ? 'addLearner' : 'addVoter', id }], record);
+    await this.#change({ type: isLearner ? 'addLearner' : 'addVoter', id }, record);
     return { id: BigInt(id), name: '', peerUrls, clientUrls: [], isLearner };
   }
 
@@ -58,7 +58,7 @@ export class MembershipChanges {
       checkQuorumAfter(members, -1, id);
       await this.#checkActiveAfterRemoval(members, id);
     }
-    await this.#change([{ type: 'remove', id: Number(id) }], undefined);
+    await this.#change({ type: 'remove', id: Number(id) });
   }
 
   /** Records what has changed of a member; nothing about its vote. */
@@ -68,7 +68,7 @@ export class MembershipChanges {
     const others = members.filter((member) => member.id !== id);
     if (changed.peerUrls !== undefined) checkPeerUrls(others, changed.peerUrls);
     const record = { id: Number(id), name, peerUrls, clientUrls, ...changed };
-    await this.#change([{ type: 'update', id: record.id }], record);
+    await this.#change({ type: 'update', id: record.id }, record);
   }
 
   /**
@@ -76,7 +76,7 @@ export class MembershipChanges {
    * addresses, and one of them has to be first.
    */
   async publish(record: MemberRecord): Promise<void> {
-    await this.#change([{ type: 'update', id: record.id }], record);
+    await this.#change({ type: 'update', id: record.id }, record);
   }
 
   async promote(id: bigint): Promise<void> {
@@ -84,7 +84,7 @@ export class MembershipChanges {
     const ready = await this.#thread.ask(LeaderQuestion_Kind.CAUGHT_UP, id);
     if (ready !== 1) throw refused('can only promote a learner member which is in sync with leader');
     if (!member.isLearner) throw refused('can only promote a learner member');
-    await this.#change([{ type: 'addVoter', id: Number(id) }], undefined);
+    await this.#change({ type: 'addVoter', id: Number(id) });
   }
 
   /** Takes a member's vote: it has what the others have, and counts for no majority. */
@@ -94,7 +94,7 @@ export class MembershipChanges {
     if (members.filter((member) => !member.isLearner).length === 1)
       throw refused('the only voting member cannot be demoted');
     await this.#checkActiveAfterRemoval(members, id);
-    await this.#change([{ type: 'addLearner', id: Number(id) }], undefined);
+    await this.#change({ type: 'addLearner', id: Number(id) });
   }
 
   /**
@@ -129,11 +129,8 @@ export class MembershipChanges {
     return up;
   }
 
-  async #change(
-    steps: readonly { type: ConfigChangeStep['type']; id: number }[],
-    member: MemberRecord | undefined,
-  ): Promise<void> {
-    await this.#thread.request((request) => ({ type: 'changeMembers', request, transition: 'auto', steps, member }));
+  async #change(step: ConfigChangeStep, member?: MemberRecord): Promise<void> {
+    await this.#thread.request((request) => ({ type: 'changeMembers', request, step, member }));
   }
 }
 
@@ -144,12 +141,8 @@ export function checkPeerUrlSyntax(peerUrls: readonly string[]): void {
 }
 
 function isPeerUrl(url: string): boolean {
-  try {
-    const { protocol, port } = new URL(url);
-    return (protocol === 'http:' || protocol === 'https:') && port !== '';
-  } catch {
-    return false;
-  }
+  const parsed = URL.parse(url);
+  return parsed !== null && ['http:', 'https:'].includes(parsed.protocol) && parsed.port !== '';
 }
 
 function checkPeerUrls(others: readonly Member[], peerUrls: readonly string[]): void {

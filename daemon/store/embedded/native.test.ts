@@ -1,12 +1,15 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, readdirSync, readlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import * as fc from 'fast-check';
 import t, { type Test } from 'tap';
-import { MetaRecord, MetaResult } from '../../../proto/generated/balsa/store/store.ts';
+import { MetaResult, MetaUpdate } from '../../../proto/generated/balsa/store/store.ts';
+import { KeyValue as WireKeyValue } from '../../../proto/generated/etcd/kv.ts';
+import { LeaseGrantRequest, RangeResponse } from '../../../proto/generated/etcd/messages.ts';
 import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
+import { encodeDeleteRange, encodeInteger, encodePut, encodeRange, encodeTxn } from '../etcd-messages.ts';
 import type { KeyValue, RangeRequest, WatchEvent, WatchRequest } from '../store.ts';
 import { encodeCommand, type NativeStore, openStore, type RequestKind } from './native.ts';
 import { proposalNumberOf } from './native-packing.ts';
@@ -14,70 +17,16 @@ import { SpaceReclaim } from './space-reclaim.ts';
 
 /** The addon as JavaScript sees it: packed answers, errors, promises, watchers, two threads. Its semantics have their tests in C++. */
 
-function directoryOf(test: Test): string {
-  const directory = temporaryDirectory(test);
-  return directory;
-}
-
-function openFor(test: Test, path = directoryOf(test)): NativeStore {
+function openFor(test: Test, path = temporaryDirectory(test)): NativeStore {
   const store = openStore(path, { clusterId: 11n, memberId: 12n, walSync: 'never' });
   test.teardown(() => store.close());
   return store;
 }
 
-// --- etcd's messages, as far as these tests write and read them
+const putRequest = (key: Buffer, value: Buffer, lease = 0n) => encodePut({ key, value, lease });
+const revisionRequest = (revision: number) => encodeInteger(1, BigInt(revision));
 
-function varint(value: bigint): number[] {
-  const bytes: number[] = [];
-  let rest = BigInt.asUintN(64, value);
-  while (rest >= 0x80n) {
-    bytes.push(Number(rest & 0x7fn) | 0x80);
-    rest >>= 7n;
-  }
-  bytes.push(Number(rest));
-  return bytes;
-}
-
-function bytesField(field: number, value: Uint8Array): Buffer {
-  return Buffer.concat([Buffer.from([...varint(BigInt(field * 8 + 2)), ...varint(BigInt(value.length))]), value]);
-}
-
-function intField(field: number, value: bigint): Buffer {
-  return Buffer.from([...varint(BigInt(field * 8)), ...varint(value)]);
-}
-
-function putRequest(key: Buffer, value: Buffer, lease = 0n): Buffer {
-  return Buffer.concat([bytesField(1, key), bytesField(2, value), intField(3, lease)]);
-}
-
-/** Top-level fields of a message: numbers of varints, bytes of the rest. */
-function fieldsOf(message: Buffer): Map<number, (bigint | Buffer)[]> {
-  const fields = new Map<number, (bigint | Buffer)[]>();
-  let at = 0;
-  const read = () => {
-    let value = 0n;
-    for (let shift = 0n; ; shift += 7n) {
-      const byte = message.readUInt8(at++);
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return BigInt.asUintN(64, value);
-    }
-  };
-  while (at < message.length) {
-    const tag = Number(read());
-    let value: bigint | Buffer = read();
-    if ((tag & 7) === 2) {
-      const size = Number(value);
-      value = message.subarray(at, at + size);
-      at += size;
-    }
-    const known = fields.get(tag >> 3) ?? [];
-    known.push(value);
-    fields.set(tag >> 3, known);
-  }
-  return fields;
-}
-
-function apply(store: NativeStore, kind: RequestKind, request: Buffer) {
+function apply(store: NativeStore, kind: RequestKind, request: Uint8Array) {
   const index = store.state().appliedIndex + 1;
   const data = encodeCommand(kind, request, { proposal: index + 2 ** 40, proposer: 12n });
   const entry = { index, term: 3, type: 0, data };
@@ -95,7 +44,7 @@ const bytes = (text: string) => Buffer.from(text);
 const everything: RangeRequest = { key: bytes('\0'), rangeEnd: bytes('\0') };
 
 t.test('the space of compacted revisions is given back far below the quota', async (test) => {
-  const directory = directoryOf(test);
+  const directory = temporaryDirectory(test);
   const store = openFor(test, directory);
   const rewrites = test.capture(store, 'defragment', store.defragment);
   const reclaim = new SpaceReclaim(store, directory, () => test.fail('no history is dropped early'));
@@ -103,7 +52,7 @@ t.test('the space of compacted revisions is given back far below the quota', asy
     for (let i = 0; i < times; i++) apply(store, 'put', putRequest(bytes('key'), randomBytes(1 << 20)));
   };
   const compact = (revision: number): Promise<void> => {
-    apply(store, 'compaction', intField(1, BigInt(revision)));
+    apply(store, 'compaction', revisionRequest(revision));
     return reclaim.poll(0);
   };
   await reclaim.poll(0);
@@ -146,63 +95,54 @@ t.test('put, get and range agree with a model, whatever the keys, values, leases
   };
   await fc.assert(
     fc.property(fc.array(command, { maxLength: 25 }), fc.array(query, { maxLength: 10 }), async (commands, queries) => {
-      const path = mkdtempSync(join(tmpdir(), 'balsa-native-'));
-      const store = openStore(path, { clusterId: 11n, memberId: 12n, walSync: 'never' });
-      try {
-        for (const id of [1n, -5n, 2n ** 62n]) {
-          const granted = apply(store, 'leaseGrant', Buffer.concat([intField(1, 60n), intField(2, id)]));
-          if (granted.error !== undefined) throw new Error(granted.error);
+      using directory = mkdtempDisposableSync(join(tmpdir(), 'balsa-native-'));
+      using store = openStore(directory.path, { clusterId: 11n, memberId: 12n, walSync: 'never' });
+      for (const id of [1n, -5n, 2n ** 62n]) {
+        const granted = apply(store, 'leaseGrant', LeaseGrantRequest.encode({ TTL: 60n, ID: id }).finish());
+        if (granted.error !== undefined) throw new Error(granted.error);
+      }
+      let state = new Map<string, KeyValue>();
+      const history = [state, state];
+      for (const one of commands) {
+        const revision = history.length;
+        const next = new Map(state);
+        if ('put' in one) {
+          const before = state.get(one.put.toString('hex'));
+          next.set(one.put.toString('hex'), {
+            key: one.put,
+            value: one.value,
+            createRevision: before?.createRevision ?? revision,
+            modRevision: revision,
+            version: (before?.version ?? 0) + 1,
+            lease: one.lease,
+          });
+          const applied = apply(store, 'put', putRequest(one.put, one.value, one.lease));
+          if (applied.error !== undefined || !applied.mine) throw new Error(`put: ${applied.error}`);
+        } else {
+          const request = { key: one.remove, ...(one.end && { rangeEnd: one.end }) };
+          for (const [name, kv] of state) if (covers(request, kv.key)) next.delete(name);
+          apply(store, 'deleteRange', encodeDeleteRange(request));
+          if (next.size === state.size) continue;
         }
-        let state = new Map<string, KeyValue>();
-        const history = [state, state];
-        for (const one of commands) {
-          const revision = history.length;
-          const next = new Map(state);
-          if ('put' in one) {
-            const before = state.get(one.put.toString('hex'));
-            next.set(one.put.toString('hex'), {
-              key: one.put,
-              value: one.value,
-              createRevision: before?.createRevision ?? revision,
-              modRevision: revision,
-              version: (before?.version ?? 0) + 1,
-              lease: one.lease,
-            });
-            const applied = apply(store, 'put', putRequest(one.put, one.value, one.lease));
-            if (applied.error !== undefined || !applied.mine) throw new Error(`put: ${applied.error}`);
-          } else {
-            const request = { key: one.remove, ...(one.end && { rangeEnd: one.end }) };
-            for (const [name, kv] of state) if (covers(request, kv.key)) next.delete(name);
-            apply(
-              store,
-              'deleteRange',
-              Buffer.concat([bytesField(1, one.remove), bytesField(2, one.end ?? Buffer.alloc(0))]),
-            );
-            if (next.size === state.size) continue;
-          }
-          state = next;
-          history.push(state);
-        }
-        const revision = history.length - 1;
-        if (store.state().revision !== revision) throw new Error('revision');
-        for (const { key: from, rangeEnd, back, ...options } of queries) {
-          const at = Math.max(1, revision - back);
-          const request: RangeRequest = { key: from, ...(rangeEnd && { rangeEnd }), revision: at, ...options };
-          const all = [...(history[at] as Map<string, KeyValue>).values()]
-            .filter((kv) => covers(request, kv.key))
-            .sort((a, b) => a.key.compare(b.key));
-          if (options.sortOrder === 'descend') all.reverse();
-          const cut = options.countOnly ? [] : all.slice(0, options.limit || all.length);
-          const result = store.range(request);
-          const expected = cut.map((kv) => (options.keysOnly ? { ...kv, value: Buffer.alloc(0) } : kv));
-          if (result.count !== all.length || result.revision !== revision) throw new Error('count or revision');
-          if (result.more !== (!options.countOnly && cut.length < all.length)) throw new Error('more');
-          test.same(result.kvs, expected);
-          if (rangeEnd === undefined && back === 0) test.same(store.get(from), all[0]);
-        }
-      } finally {
-        store.close();
-        rmSync(path, { recursive: true, force: true });
+        state = next;
+        history.push(state);
+      }
+      const revision = history.length - 1;
+      if (store.state().revision !== revision) throw new Error('revision');
+      for (const { key: from, rangeEnd, back, ...options } of queries) {
+        const at = Math.max(1, revision - back);
+        const request: RangeRequest = { key: from, ...(rangeEnd && { rangeEnd }), revision: at, ...options };
+        const all = [...(history[at] as Map<string, KeyValue>).values()]
+          .filter((kv) => covers(request, kv.key))
+          .sort((a, b) => a.key.compare(b.key));
+        if (options.sortOrder === 'descend') all.reverse();
+        const cut = options.countOnly ? [] : all.slice(0, options.limit || all.length);
+        const result = store.range(request);
+        const expected = cut.map((kv) => (options.keysOnly ? { ...kv, value: Buffer.alloc(0) } : kv));
+        if (result.count !== all.length || result.revision !== revision) throw new Error('count or revision');
+        if (result.more !== (!options.countOnly && cut.length < all.length)) throw new Error('more');
+        test.same(result.kvs, expected);
+        if (rangeEnd === undefined && back === 0) test.same(store.get(from), all[0]);
       }
     }),
     { numRuns: 30 },
@@ -212,20 +152,14 @@ t.test('put, get and range agree with a model, whatever the keys, values, leases
 t.test('the encoded range is the typed one', async (test) => {
   const store = openFor(test);
   for (let i = 0; i < 20; i++) apply(store, 'put', putRequest(bytes(`key${i}`), Buffer.alloc(i * 1000, i)));
-  const response = fieldsOf(
-    store.rangeEncoded(Buffer.concat([bytesField(1, bytes('\0')), bytesField(2, bytes('\0')), intField(3, 15n)]), 9),
-  );
-  const header = fieldsOf(response.get(1)?.[0] as Buffer);
+  const request = { ...everything, limit: 15 };
+  const { header, more, count, kvs } = RangeResponse.decode(store.rangeEncoded(encodeRange(request), 9));
+  test.same(header, { clusterId: 11n, memberId: 12n, revision: 21n, raftTerm: 9n });
+  test.same([more, count], [true, 20n]);
+  const packed = store.rangePacked(request);
   test.same(
-    [1, 2, 3, 4].map((field) => header.get(field)?.[0]),
-    [11n, 12n, 21n, 9n],
-  );
-  test.same(response.get(3), [1n]);
-  test.same(response.get(4), [20n]);
-  const packed = store.rangePacked({ ...everything, limit: 15 });
-  test.same(
-    response.get(2),
-    Array.from({ length: packed.length }, (_, row) => packed.table.encoded(row)),
+    kvs,
+    Array.from({ length: packed.length }, (_, row) => WireKeyValue.decode(packed.table.encoded(row))),
   );
 });
 
@@ -233,11 +167,11 @@ t.test('refusals have the code and the words of etcd', async (test) => {
   const store = openFor(test);
   apply(store, 'put', putRequest(bytes('a'), bytes('1')));
   apply(store, 'put', putRequest(bytes('a'), bytes('2')));
-  test.equal(apply(store, 'compaction', intField(1, 3n)).error, undefined);
-  test.equal(apply(store, 'compaction', intField(1, 3n)).error, 'compacted');
-  test.equal(apply(store, 'compaction', intField(1, 9n)).error, 'future_revision');
+  test.equal(apply(store, 'compaction', revisionRequest(3)).error, undefined);
+  test.equal(apply(store, 'compaction', revisionRequest(3)).error, 'compacted');
+  test.equal(apply(store, 'compaction', revisionRequest(9)).error, 'future_revision');
   test.equal(apply(store, 'put', putRequest(bytes('a'), bytes('2'), 7n)).error, 'lease_not_found');
-  test.equal(apply(store, 'leaseRevoke', intField(1, 7n)).error, 'lease_not_found');
+  test.equal(apply(store, 'leaseRevoke', encodeInteger(1, 7n)).error, 'lease_not_found');
   test.equal(apply(store, 'put', bytes('\xff\xff')).error, 'invalid_argument');
   test.throws(() => store.range({ ...everything, revision: 2 }), {
     code: 'compacted',
@@ -245,10 +179,11 @@ t.test('refusals have the code and the words of etcd', async (test) => {
   });
   test.throws(() => store.range({ ...everything, revision: 4 }), { code: 'future_revision' });
   test.throws(() => store.range({ key: Buffer.alloc(0) }), { code: 'empty_key' });
-  test.throws(() => store.checkRequest('put', bytesField(2, bytes('value'))), { code: 'empty_key' });
-  const twice = bytesField(2, bytesField(2, putRequest(bytes('k'), bytes('v'))));
-  test.throws(() => store.checkRequest('txn', Buffer.concat([twice, twice])), { code: 'duplicate_key' });
-  test.throws(() => store.checkRequest('txn', twice, 0), { code: 'too_many_ops' });
+  test.throws(() => store.checkRequest('put', putRequest(bytes(''), bytes('value'))), { code: 'empty_key' });
+  const put = { put: { key: bytes('k'), value: bytes('v') } };
+  const txnOf = (...success) => encodeTxn({ compare: [], success, failure: [] });
+  test.throws(() => store.checkRequest('txn', txnOf(put, put)), { code: 'duplicate_key' });
+  test.throws(() => store.checkRequest('txn', txnOf(put), 0), { code: 'too_many_ops' });
   test.throws(() => store.leaseRenew(5n), { code: 'not_leader' });
   await test.rejects(store.appendLog([{ index: 50, term: 1, type: 0, data: bytes('') }]), { code: 'invalid_argument' });
   store.close();
@@ -280,7 +215,7 @@ t.test('a watcher gets shared events with what was before, and progress behind t
   const second = begin({ key: bytes('k1'), startRevision: 1 }, others);
   test.equal(first.revision, 2);
   apply(store, 'put', putRequest(bytes('k1'), bytes('new')));
-  apply(store, 'deleteRange', bytesField(1, bytes('k1')));
+  apply(store, 'deleteRange', encodeDeleteRange({ key: bytes('k1') }));
   hub.requestProgress(first.id);
   hub.requestProgress(second.id);
   test.same(await Promise.all([first.caughtUp, second.caughtUp]), [4, 4]);
@@ -291,7 +226,7 @@ t.test('a watcher gets shared events with what was before, and progress behind t
       ['delete', '', 4, 'new'],
     ],
   );
-  apply(store, 'compaction', intField(1, 4n));
+  apply(store, 'compaction', revisionRequest(4));
   const compacted = await new Promise((resolve) =>
     hub.watch(
       { key: bytes('k1'), startRevision: 2 },
@@ -310,7 +245,7 @@ t.test('a watcher gets shared events with what was before, and progress behind t
 });
 
 t.test('log, meta, snapshot and checkpoint by their promises', async (test) => {
-  const path = directoryOf(test);
+  const path = temporaryDirectory(test);
   const store = openStore(path);
   const entries = Array.from({ length: 30 }, (_, i) => ({
     index: i + 1,
@@ -362,7 +297,7 @@ t.test('log, meta, snapshot and checkpoint by their promises', async (test) => {
 
 for (const ending of ['finish', 'abort', 'finish, not awaited'])
   t.test(`an installation that has ended does not keep a closed store open: ${ending}`, async (test) => {
-    const [source, path] = [openFor(test), directoryOf(test)];
+    const [source, path] = [openFor(test), temporaryDirectory(test)];
     apply(source, 'put', putRequest(bytes('k'), bytes('v')));
     const store = openStore(path);
     const [snapshot, install] = [source.snapshot(), store.installSnapshot()];
@@ -390,8 +325,7 @@ t.test('the version of the records moves on with each change of them, and with n
   store.apply([entry], { raftTerm: 3, meta: [{ key: 'auth/state', value: bytes('on') }] });
   test.equal(seen.has(store.metaVersion()), false, 'written along with an entry');
   seen.add(store.metaVersion());
-  // `MetaUpdate` with one delete.
-  apply(store, 'meta', bytesField(2, bytes('auth/state')));
+  apply(store, 'meta', MetaUpdate.encode({ puts: [], deletes: ['auth/state'], expected: undefined }).finish());
   test.equal(store.getMeta('auth/state'), undefined);
   test.equal(seen.has(store.metaVersion()), false, 'changed by a command');
   seen.add(store.metaVersion());
@@ -401,9 +335,9 @@ t.test('the version of the records moves on with each change of them, and with n
 
 t.test('an update of the records waits for no other: it is refused when what it expects has changed', async (test) => {
   const store = openFor(test);
-  const record = (key: string, value: string) => Buffer.from(MetaRecord.encode({ key, value: bytes(value) }).finish());
+  const record = (value: string) => ({ key: 'r', value: bytes(value) });
   const update = (value: string, expected: string) =>
-    Buffer.concat([bytesField(1, record('r', value)), bytesField(3, record('r', expected))]);
+    MetaUpdate.encode({ puts: [record(value)], deletes: [], expected: record(expected) }).finish();
   const commands = [update('1', ''), update('2', ''), update('2', '1')];
   const { appliedIndex } = store.state();
   const entries = commands.map((command, offset) => {
@@ -423,9 +357,20 @@ t.test('an update of the records waits for no other: it is refused when what it 
   test.equal(store.getMeta('r')?.toString(), '2');
 });
 
+/** Runs `body` in another thread, where `store` is the one in `data.path`. */
+function startThread(body: string, data: object): Worker {
+  const source = `const { workerData, parentPort } = require('node:worker_threads');
+    import(workerData.tsx).then(({ register }) => { register(); return import(workerData.module); }).then(({ openStore }) => {
+      const store = openStore(workerData.path);
+      ${body}
+    });`;
+  const modules = { tsx: import.meta.resolve('tsx/esm/api'), module: new URL('native.ts', import.meta.url).href };
+  return new Worker(source, { eval: true, workerData: { ...modules, ...data } });
+}
+
 t.test('two threads have one store', async (test) => {
   const store = openFor(test);
-  const path = directoryOf(test);
+  const path = temporaryDirectory(test);
   const shared = openStore(path, { walSync: 'never' });
   test.teardown(() => shared.close());
   apply(store, 'put', putRequest(bytes('unrelated'), bytes('')));
@@ -447,26 +392,14 @@ t.test('two threads have one store', async (test) => {
   const commands = Array.from({ length: 500 }, (_, i) =>
     encodeCommand('put', putRequest(bytes(`k${i % 10}`), bytes(`${i}`))),
   );
-  const worker = new Worker(
-    `const { workerData } = require('node:worker_threads');
-     import(workerData.tsx).then(({ register }) => { register(); return import(workerData.module); }).then(({ openStore }) => {
-       const store = openStore(workerData.path);
-       workerData.commands.forEach((data, i) => {
-         const entry = { index: i + 1, term: 1, type: 0, data };
-         store.appendLog([entry]);
-         store.apply([entry], { raftTerm: 1 });
-       });
-       store.close();
-     });`,
-    {
-      eval: true,
-      workerData: {
-        tsx: import.meta.resolve('tsx/esm/api'),
-        module: new URL('native.ts', import.meta.url).href,
-        path,
-        commands,
-      },
-    },
+  const worker = startThread(
+    `workerData.commands.forEach((data, i) => {
+       const entry = { index: i + 1, term: 1, type: 0, data };
+       store.appendLog([entry]);
+       store.apply([entry], { raftTerm: 1 });
+     });
+     store.close();`,
+    { path, commands },
   );
   const ended = new Promise((resolve) => worker.once('exit', resolve));
   await all;
@@ -480,25 +413,19 @@ t.test('two threads have one store', async (test) => {
 });
 
 t.test('a thread may end at any moment with work under way and watchers open', async (test) => {
-  const path = directoryOf(test);
+  const path = temporaryDirectory(test);
   const store = openStore(path);
-  const source = `const { workerData, parentPort } = require('node:worker_threads');
-    import(workerData.tsx).then(({ register }) => { register(); return import(workerData.module); }).then(({ openStore }) => {
-      const store = openStore(workerData.path);
-      const hub = store.createWatchHub();
-      hub.watch({ key: Buffer.from('k'), rangeEnd: Buffer.from('l'), startRevision: 1 }, { onEvents() {}, onCancel() {} });
-      setInterval(() => {
-        store.writeMeta([{ key: 'from-worker', value: Buffer.from('x') }]);
-        store.hashKv();
-        store.snapshot().read();
-      }, 0);
-      parentPort.postMessage('ready');
-    });`;
+  const source = `
+    const hub = store.createWatchHub();
+    hub.watch({ key: Buffer.from('k'), rangeEnd: Buffer.from('l'), startRevision: 1 }, { onEvents() {}, onCancel() {} });
+    setInterval(() => {
+      store.writeMeta([{ key: 'from-worker', value: Buffer.from('x') }]);
+      store.hashKv();
+      store.snapshot().read();
+    }, 0);
+    parentPort.postMessage('ready');`;
   for (let round = 0; round < 5; round++) {
-    const worker = new Worker(source, {
-      eval: true,
-      workerData: { tsx: import.meta.resolve('tsx/esm/api'), module: new URL('native.ts', import.meta.url).href, path },
-    });
+    const worker = startThread(source, { path });
     await new Promise((resolve) => worker.once('message', resolve));
     for (let i = 0; i < 20; i++) {
       apply(store, 'put', putRequest(bytes(`k${i}`), Buffer.alloc(1000)));

@@ -8,6 +8,7 @@ import {
   type AppliedCommand,
   decodeApplied,
   decodeKeyValues,
+  type HardState,
   type MetaWrite,
   PackedRange,
   packHardState,
@@ -19,8 +20,6 @@ import { NativeWatchHub, type RawWatchHub } from './native-watch.ts';
 export type { AppliedCommand, HardState, MetaWrite } from './native-packing.ts';
 export { encodeCommand, type PackedRange, type RequestKind } from './native-packing.ts';
 export type { NativeWatchEvent, NativeWatchHub, WatchSink } from './native-watch.ts';
-
-import type { HardState } from './native-packing.ts';
 
 export interface NativeStoreOptions {
   readonly clusterId?: bigint;
@@ -245,6 +244,10 @@ export class NativeStore {
 
   close(): void {
     guard(() => this.#raw.close());
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   /** Sets the IDs that response headers carry. */

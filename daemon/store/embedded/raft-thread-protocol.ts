@@ -5,6 +5,7 @@ import type { DiscoveryOptions } from '../../raft/peer-discovery.ts';
 import type { PeerTls } from '../../raft/peer-link.ts';
 import type { Retention } from './auto-compaction.ts';
 import type { StoreFailure } from './failure.ts';
+import type { NativeStore } from './native.ts';
 import type { PeerMetricsMemory } from './peer-metrics.ts';
 
 /** The settings that the store's thread is started with. */
@@ -14,7 +15,6 @@ export interface RaftThreadSetup {
   readonly memberId: number;
   readonly clusterId: string;
   readonly name: string;
-  readonly clientUrls: readonly string[];
   readonly heartbeatInterval: number;
   readonly electionTimeout: number;
   readonly autoCompaction: Retention;
@@ -62,8 +62,7 @@ export type ToRaftThread =
   | {
       readonly type: 'changeMembers';
       readonly request: number;
-      readonly transition: 'auto' | 'joint';
-      readonly steps: readonly ConfigChangeStep[];
+      readonly step: ConfigChangeStep;
       readonly member: MemberRecord | undefined;
     }
   | { readonly type: 'transfer'; readonly to: number }
@@ -85,8 +84,7 @@ export type FromRaftThread =
   | { readonly type: 'peerMetrics'; readonly peers: ReadonlyMap<number, PeerMetricsMemory> }
   /** A line of the log, which it has written already. */
   | { readonly type: 'line'; readonly line: string }
-  | { readonly type: 'fatal'; readonly failure: StoreFailure }
-  | { readonly type: 'stopped' };
+  | { readonly type: 'fatal'; readonly failure: StoreFailure };
 
 /** Many byte strings in one buffer, each behind its length: a batch crosses threads without being copied again. */
 export function packBatch(parts: readonly Uint8Array[]): ArrayBuffer {
@@ -117,3 +115,6 @@ export function unpackBatch(buffer: ArrayBuffer): Uint8Array[] {
 
 /** Where the members' records are kept beside the state machine's own. */
 export const memberKeyPrefix = 'member/';
+
+export const loadMembers = (store: NativeStore): MemberRecord[] =>
+  store.scanMeta(memberKeyPrefix).map(([, value]) => JSON.parse(value.toString()) as MemberRecord);

@@ -100,23 +100,19 @@ export class RaftThread {
     this.#worker = startWorker('raft-worker', import.meta.url, {
       workerData: { ...setup, alone, fsyncs, commits } satisfies RaftThreadSetup,
     });
-    const {
-      promise,
-      resolve: started,
-      reject: failed,
-    } = Promise.withResolvers<{ host: string; port: number } | undefined>();
-    this.started = promise;
+    const start = Promise.withResolvers<{ host: string; port: number } | undefined>();
+    this.started = start.promise;
     this.started.catch(() => {
       // The caller that starts the store awaits this promise. A later failure is reported as fatal.
     });
     this.#stopped = new Promise((resolve) => this.#worker.once('exit', () => resolve()));
     this.#worker.on('error', (error: Error) => {
-      failed(error);
+      start.reject(error);
       this.#fail(describeFailure(error));
     });
     this.#worker.on('exit', () => this.#rejectAll(this.#failed ?? storeError('unavailable')));
     this.#worker.on('message', (message: FromRaftThread) => {
-      if (!(message instanceof ArrayBuffer) && message.type === 'started') started(message.peerAddress);
+      if (!(message instanceof ArrayBuffer) && message.type === 'started') start.resolve(message.peerAddress);
       else this.failOnThrow(() => this.#receive(message));
     });
     this.#sweep = every(1000, { logger: this.#logger, isAligned: true }, () => {
@@ -158,10 +154,7 @@ export class RaftThread {
   propose(kind: RequestKind, request: Uint8Array): Promise<AppliedCommand> {
     return new Promise((resolve, reject) => {
       const refused = this.#refusal(this.#proposals.size);
-      if (refused !== undefined) {
-        reject(refused);
-        return;
-      }
+      if (refused !== undefined) throw refused;
       const proposal = this.#next++;
       this.#proposals.set(proposal, { since: performance.now(), resolve, reject });
       this.#batch.push(encodeCommand(kind, request, { proposal, proposer: this.#memberId }));
@@ -185,10 +178,7 @@ export class RaftThread {
     if (this.readsAlone()) return Promise.resolve();
     return new Promise((resolve, reject) => {
       const refused = this.#refusal(this.#reads.size);
-      if (refused !== undefined) {
-        reject(refused);
-        return;
-      }
+      if (refused !== undefined) throw refused;
       this.#checksWithoutRead = 0;
       const read = this.#next++;
       this.#reads.set(read, { since: performance.now(), resolve, reject });
@@ -200,10 +190,7 @@ export class RaftThread {
   /** A rare request that is answered by one number. */
   request(make: (request: number) => ToRaftThread): Promise<number> {
     return new Promise((resolve, reject) => {
-      if (this.#failed !== undefined) {
-        reject(this.#failed);
-        return;
-      }
+      if (this.#failed !== undefined) throw this.#failed;
       const request = this.#next++;
       this.#requests.set(request, { since: performance.now(), resolve, reject });
       this.#worker.postMessage(make(request));

@@ -24,6 +24,7 @@ import { PositionWriter } from './position-file.ts';
 import {
   diskBounds,
   type FromRaftThread,
+  loadMembers,
   type MemberRecord,
   memberKeyPrefix,
   type RaftThreadSetup,
@@ -40,9 +41,6 @@ allowSlowLinks();
 
 // Copied, never transferred: large buffers from the addon are external memory, which cannot change threads.
 const tell = (message: FromRaftThread): void => parentPort?.postMessage(message);
-
-const loadMembers = (store: NativeStore): MemberRecord[] =>
-  store.scanMeta(memberKeyPrefix).map(([, value]) => JSON.parse(value.toString()) as MemberRecord);
 
 const hashKv = async (store: NativeStore, revision: number): Promise<HashAnswer> => {
   const { hash, compactRevision } = await store.hashKv(revision);
@@ -119,7 +117,6 @@ class LocalMember {
     await this.#peers?.stop();
     await this.#positions?.stop();
     this.#store.close();
-    tell({ type: 'stopped' });
     port.close();
   }
 
@@ -276,9 +273,9 @@ interface RunningMember extends Member {
 
 /** Returns the listener for the main thread's messages. */
 function messageHandler({ setup, driver, peers, ask, stop }: RunningMember): (message: ToRaftThread) => void {
-  const answer = (request: number, result: Promise<number>) => {
+  const answer = (request: number, result: Promise<unknown>) => {
     result.then(
-      (value) => tell({ type: 'answer', request, value }),
+      (value) => tell({ type: 'answer', request, value: typeof value === 'number' ? value : 0 }),
       (error: unknown) => {
         const isTransient = error instanceof ProposalRefusedError && error.isTransient;
         tell({ type: 'refusal', request, message: errorMessage(error), isTransient });
@@ -296,12 +293,9 @@ function messageHandler({ setup, driver, peers, ask, stop }: RunningMember): (me
         driver.read(message.reads);
         return;
       case 'changeMembers': {
-        const { request, transition, steps, member } = message;
+        const { request, step, member } = message;
         const id = `${setup.memberId}.${request}.${Date.now()}`;
-        answer(
-          request,
-          driver.changeMembers(id, { transition, steps }, member).then(() => 0),
-        );
+        answer(request, driver.changeMembers(id, { transition: 'auto', steps: [step] }, member));
         return;
       }
       case 'peerTls':
@@ -311,10 +305,7 @@ function messageHandler({ setup, driver, peers, ask, stop }: RunningMember): (me
         driver.transferLeadership(message.to);
         return;
       case 'handOver':
-        answer(
-          message.request,
-          driver.handOver().then(() => 0),
-        );
+        answer(message.request, driver.handOver());
         return;
       case 'ask':
         answer(message.request, ask(message.question));

@@ -1,34 +1,24 @@
 import type { Permission, Role, User } from '../../../proto/generated/etcd/auth.ts';
 import {
-  AuthDisableResponse,
   AuthEnableResponse,
   AuthenticateRequest,
   AuthenticateResponse,
   AuthRoleAddRequest,
-  AuthRoleAddResponse,
   AuthRoleDeleteRequest,
-  AuthRoleDeleteResponse,
   AuthRoleGetRequest,
   AuthRoleGetResponse,
   AuthRoleGrantPermissionRequest,
-  AuthRoleGrantPermissionResponse,
   AuthRoleListResponse,
   AuthRoleRevokePermissionRequest,
-  AuthRoleRevokePermissionResponse,
   AuthStatusResponse,
   AuthUserAddRequest,
-  AuthUserAddResponse,
   AuthUserChangePasswordRequest,
-  AuthUserChangePasswordResponse,
   AuthUserDeleteRequest,
-  AuthUserDeleteResponse,
   AuthUserGetRequest,
   AuthUserGetResponse,
   AuthUserGrantRoleRequest,
-  AuthUserGrantRoleResponse,
   AuthUserListResponse,
   AuthUserRevokeRoleRequest,
-  AuthUserRevokeRoleResponse,
 } from '../../../proto/generated/etcd/messages.ts';
 import { Mutex } from '../../lib/mutex.ts';
 import type { UnaryMethod } from '../../transport/grpc/server.ts';
@@ -72,14 +62,18 @@ function authContext(store: EmbeddedStore, gate: AuthGate) {
       return method(request, caller);
     };
   const changing = new Mutex();
-  /** Wraps a method that changes the records. Changes run one at a time: each follows from the records before it. */
-  const change = (method: (request: Buffer, write: Write) => Promise<Uint8Array>): UnaryMethod => {
+  /**
+   * Wraps a method that changes the records. Changes run one at a time: each follows from the records before it. Their
+   * responses all consist of the header, and so have the same encoding.
+   */
+  const change = (method: (request: Buffer, write: Write) => Promise<void>): UnaryMethod => {
     const tried: UnaryMethod = async (request, caller) => {
       await store.thread.confirmRead();
       const basis = records.basis();
       gate.admin(caller);
       try {
-        return await method(request, (changes) => records.change(changes, basis));
+        await method(request, (changes) => records.change(changes, basis));
+        return AuthEnableResponse.encode({ header: header() }).finish();
       } catch (error) {
         // A concurrent change through another member came first, so this one is retried.
         if (error instanceof StaleRecords) return tried(request, caller);
@@ -100,11 +94,9 @@ function authenticationMethods({ store, records, header, asAdmin, change }: Auth
         if (!root.roles.includes(rootName)) throw authError('rootRoleNotExist');
         await write({ enabled: true });
       }
-      return AuthEnableResponse.encode({ header: header() }).finish();
     }),
     AuthDisable: change(async (_request, write) => {
       if (records.enabled()) await write({ enabled: false });
-      return AuthDisableResponse.encode({ header: header() }).finish();
     }),
     AuthStatus: asAdmin(async () => {
       const [enabled, authRevision] = [records.enabled(), records.revision()];
@@ -122,16 +114,8 @@ function authenticationMethods({ store, records, header, asAdmin, change }: Auth
   };
 }
 
-function userMethods({
-  store,
-  gate,
-  records,
-  header,
-  user,
-  role,
-  asAdmin,
-  change,
-}: AuthContext): Record<string, UnaryMethod> {
+function userMethods(context: AuthContext): Record<string, UnaryMethod> {
+  const { store, gate, records, header, user, role, asAdmin, change } = context;
   return {
     UserAdd: change(async (request, write) => {
       const { name, password, options } = AuthUserAddRequest.decode(request);
@@ -142,7 +126,6 @@ function userMethods({
       await write({
         users: [{ name: Buffer.from(name), password: hash, roles: [], options: { noPassword } }],
       });
-      return AuthUserAddResponse.encode({ header: header() }).finish();
     }),
     UserGet: async (request, caller) => {
       await store.thread.confirmRead();
@@ -160,14 +143,12 @@ function userMethods({
       if (records.enabled() && name === rootName) throw authError('invalidManagement');
       user(name);
       await write({ deletedUsers: [name] });
-      return AuthUserDeleteResponse.encode({ header: header() }).finish();
     }),
     UserChangePassword: change(async (request, write) => {
       const { name, password } = AuthUserChangePasswordRequest.decode(request);
       const found = user(name);
       const hash = found.options?.noPassword ? Buffer.alloc(0) : await hashPassword(password);
       await write({ users: [{ ...found, password: hash }] });
-      return AuthUserChangePasswordResponse.encode({ header: header() }).finish();
     }),
     UserGrantRole: change(async (request, write) => {
       const { user: name, role: granted } = AuthUserGrantRoleRequest.decode(request);
@@ -176,7 +157,6 @@ function userMethods({
       if (!found.roles.includes(granted)) {
         await write({ users: [{ ...found, roles: [...found.roles, granted].sort() }] });
       }
-      return AuthUserGrantRoleResponse.encode({ header: header() }).finish();
     }),
     UserRevokeRole: change(async (request, write) => {
       const { name, role: revoked } = AuthUserRevokeRoleRequest.decode(request);
@@ -184,28 +164,18 @@ function userMethods({
       const found = user(name);
       if (!found.roles.includes(revoked)) throw authError('roleNotGranted');
       await write({ users: [{ ...found, roles: found.roles.filter((each) => each !== revoked) }] });
-      return AuthUserRevokeRoleResponse.encode({ header: header() }).finish();
     }),
   };
 }
 
-function roleMethods({
-  store,
-  gate,
-  records,
-  header,
-  user,
-  role,
-  asAdmin,
-  change,
-}: AuthContext): Record<string, UnaryMethod> {
+function roleMethods(context: AuthContext): Record<string, UnaryMethod> {
+  const { store, gate, records, header, user, role, asAdmin, change } = context;
   return {
     RoleAdd: change(async (request, write) => {
       const { name } = AuthRoleAddRequest.decode(request);
       if (name === '') throw authError('roleEmpty');
       if (records.role(name) !== undefined) throw authError('roleExists');
       await write({ roles: [{ name: Buffer.from(name), keyPermission: [] }] });
-      return AuthRoleAddResponse.encode({ header: header() }).finish();
     }),
     RoleGet: async (request, caller) => {
       await store.thread.confirmRead();
@@ -229,7 +199,6 @@ function roleMethods({
         .filter(({ roles }) => roles.includes(name))
         .map((each) => ({ ...each, roles: each.roles.filter((other) => other !== name) }));
       await write({ deletedRoles: [name], users });
-      return AuthRoleDeleteResponse.encode({ header: header() }).finish();
     }),
     RoleGrantPermission: change(async (request, write) => {
       const { name, perm } = AuthRoleGrantPermissionRequest.decode(request);
@@ -238,7 +207,6 @@ function roleMethods({
       const others = found.keyPermission.filter((each) => !isSameRange(each, perm));
       const keyPermission = [...others, perm].sort((a, b) => Buffer.compare(a.key, b.key));
       await write({ roles: [{ ...found, keyPermission }] });
-      return AuthRoleGrantPermissionResponse.encode({ header: header() }).finish();
     }),
     RoleRevokePermission: change(async (request, write) => {
       const { role: name, ...range } = AuthRoleRevokePermissionRequest.decode(request);
@@ -246,7 +214,6 @@ function roleMethods({
       const keyPermission = found.keyPermission.filter((each) => !isSameRange(each, range));
       if (keyPermission.length === found.keyPermission.length) throw authError('permissionNotGranted');
       await write({ roles: [{ ...found, keyPermission }] });
-      return AuthRoleRevokePermissionResponse.encode({ header: header() }).finish();
     }),
   };
 }

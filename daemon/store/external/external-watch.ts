@@ -27,9 +27,8 @@ interface Watch {
   next: number;
   /** Events of a revision that the server has split over several responses. */
   held: WatchEvent[];
-  registered: (watch: Watch) => void;
+  registered: () => void;
   failed: (error: unknown) => void;
-  over: boolean;
 }
 
 /** Milliseconds before a broken stream is opened again. */
@@ -57,7 +56,7 @@ export class ExternalWatches {
     const id = this.#nextId++;
     return new Promise((resolve, reject) => {
       const watcher: Watcher = {
-        requestProgress: () => this.#requestProgress(),
+        requestProgress: () => this.#send({ $case: 'progressRequest', value: {} }),
         cancel: () => this.#cancel(id),
       };
       this.#watches.set(id, {
@@ -67,7 +66,6 @@ export class ExternalWatches {
         held: [],
         registered: () => resolve(watcher),
         failed: reject,
-        over: false,
       });
       if (this.#stream === undefined) inBackground(this.#logger, this.#connect());
       else this.#create(id);
@@ -78,7 +76,6 @@ export class ExternalWatches {
     this.#closed = true;
     clearTimeout(this.#reconnect);
     for (const watch of this.#watches.values()) {
-      watch.over = true;
       watch.failed(storeError('unavailable'));
       watch.handler.onCancel(storeError('unavailable'));
     }
@@ -160,15 +157,7 @@ export class ExternalWatches {
   }
 
   #cancel(id: bigint): void {
-    const watch = this.#watches.get(id);
-    if (watch === undefined) return;
-    watch.over = true;
-    this.#watches.delete(id);
-    this.#send({ $case: 'cancelRequest', value: { watchId: id } });
-  }
-
-  #requestProgress(): void {
-    this.#send({ $case: 'progressRequest', value: {} });
+    if (this.#watches.delete(id)) this.#send({ $case: 'cancelRequest', value: { watchId: id } });
   }
 
   #receive(response: WatchResponse): void {
@@ -182,11 +171,10 @@ export class ExternalWatches {
     if (watch === undefined) return;
     if (response.created) {
       if (watch.next === 0) watch.next = revision + 1;
-      watch.registered(watch);
+      watch.registered();
     }
     if (response.canceled) {
       this.#watches.delete(response.watchId);
-      watch.over = true;
       const compacted = response.compactRevision > 0n;
       const reason = compacted
         ? storeError('compacted')

@@ -18,6 +18,10 @@ const file = join(directory, 'snapshot');
 const members = [{ name: 'new', peerUrls: [] }];
 const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) } as const;
 
+const restore = (snapshot: string, dataDir: string, options = {}) =>
+  restoreStore({ snapshot, dataDir, nodeName: 'new', members, ...options });
+const start = (dataDir: string) => startEmbeddedStore({ dataDir, nodeName: 'new', autoCompaction: 0, logger });
+
 const first = await startEmbeddedStore({ dataDir: join(directory, 'old'), nodeName: 'old', autoCompaction: 0, logger });
 await first.store.leaseGrant(1000, 7n);
 for (let count = 0; count < 100; count++) {
@@ -30,9 +34,9 @@ await first.stop();
 
 t.test('a new cluster begins with what was in the snapshot', async (t) => {
   const dataDir = join(directory, 'new');
-  const { revision } = await restoreStore({ snapshot: file, dataDir, nodeName: 'new', members });
+  const { revision } = await restore(file, dataDir);
   t.equal(revision, before.revision);
-  const { store, clusterId, stop } = await startEmbeddedStore({ dataDir, nodeName: 'new', autoCompaction: 0, logger });
+  const { store, clusterId, stop } = await start(dataDir);
   t.same(await store.range(everything), before);
   t.equal((await store.range({ key: Buffer.from('k0'), revision: 2 })).kvs[0]?.value.toString(), '0', 'history, too');
   t.same(await store.leases(), [7n]);
@@ -43,10 +47,10 @@ t.test('a new cluster begins with what was in the snapshot', async (t) => {
   );
   t.equal((await store.put({ key: Buffer.from('a'), value: Buffer.from('b') })).revision, before.revision + 1);
   await stop();
-  const again = await startEmbeddedStore({ dataDir, nodeName: 'new', autoCompaction: 0, logger });
+  const again = await start(dataDir);
   t.equal((await again.store.range(everything)).count, before.count + 1);
   await again.stop();
-  await t.rejects(restoreStore({ snapshot: file, dataDir, nodeName: 'new', members }), /holds a store already/);
+  await t.rejects(restore(file, dataDir), /holds a store already/);
 });
 
 t.test('a snapshot that is not whole is refused', async (t) => {
@@ -58,30 +62,18 @@ t.test('a snapshot that is not whole is refused', async (t) => {
     const snapshot = join(directory, name);
     writeFileSync(snapshot, bytes);
     const dataDir = join(directory, 'from damaged');
-    await t.rejects(restoreStore({ snapshot, dataDir, nodeName: 'new', members }), SnapshotFileError, name);
+    await t.rejects(restore(snapshot, dataDir), SnapshotFileError, name);
   }
-  const { revision } = await restoreStore({
-    snapshot: file,
-    dataDir: join(directory, 'from damaged'),
-    nodeName: 'new',
-    members,
-  });
+  const { revision } = await restore(file, join(directory, 'from damaged'));
   t.equal(revision, before.revision, 'the directory is as good as new');
 });
 
 t.test('revisions begin above those that clients of the old cluster have seen', async (t) => {
   const dataDir = join(directory, 'above');
   const without = [{ key: Buffer.from('k3') }];
-  const restored = await restoreStore({
-    snapshot: file,
-    dataDir,
-    nodeName: 'new',
-    members,
-    skipRevisions: 1000,
-    without,
-  });
+  const restored = await restore(file, dataDir, { skipRevisions: 1000, without });
   t.equal(restored.revision, before.revision + 1000);
-  const { store, stop } = await startEmbeddedStore({ dataDir, nodeName: 'new', autoCompaction: 0, logger });
+  const { store, stop } = await start(dataDir);
   const kept = before.kvs.filter(({ key }) => key.toString() !== 'k3');
   t.same((await store.range(everything)).kvs, kept, 'what is there is as it was, but for what it was to begin without');
   t.equal((await store.put({ key: Buffer.from('a'), value: Buffer.from('b') })).revision, restored.revision + 2);
@@ -97,18 +89,13 @@ t.test('revisions begin above those that clients of the old cluster have seen', 
 t.test('a snapshot says what it is', async (t) => {
   const labelled = join(directory, 'labelled');
   const dataDir = join(directory, 'new');
-  const { labelledSnapshot, stop } = await startEmbeddedStore({ dataDir, nodeName: 'new', autoCompaction: 0, logger });
+  const { labelledSnapshot, stop } = await start(dataDir);
   await pipeline((await labelledSnapshot('of a test')).bytes, createWriteStream(labelled));
   await stop();
   t.match(await snapshotStatus(labelled), { label: 'of a test', revision: before.revision + 1 });
   t.match(await snapshotStatus(file), { label: undefined, revision: before.revision });
   await t.rejects(snapshotStatus(join(directory, 'damaged')), SnapshotFileError);
-  const { revision } = await restoreStore({
-    snapshot: labelled,
-    dataDir: join(directory, 'copy'),
-    nodeName: 'new',
-    members,
-  });
+  const { revision } = await restore(labelled, join(directory, 'copy'));
   t.equal(revision, before.revision + 1);
 });
 
@@ -123,5 +110,5 @@ t.test('the empty revision that etcdutl writes for --bump-revision counts, and i
   await handle.close();
   appendFileSync(snapshot, createHash('sha256').update(readFileSync(snapshot)).digest());
   const dataDir = join(directory, 'from bumped');
-  t.same(await restoreStore({ snapshot, dataDir, nodeName: 'new', members }), { revision: 1_000_000_000 });
+  t.same(await restore(snapshot, dataDir), { revision: 1_000_000_000 });
 });

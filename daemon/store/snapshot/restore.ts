@@ -35,14 +35,10 @@ export interface RestoreOptions {
  * client does, so its last entries may be acknowledged writes. Only for a copy that never speaks to its cluster again.
  */
 export async function commitWholeLog(dataDir: string): Promise<number> {
-  const store = openStore(join(dataDir, 'db'), { create: false });
-  try {
-    const { lastIndex, hardState } = store.logState();
-    await store.appendLog([], { ...hardState, commit: lastIndex });
-    return lastIndex;
-  } finally {
-    store.close();
-  }
+  using store = openStore(join(dataDir, 'db'), { create: false });
+  const { lastIndex, hardState } = store.logState();
+  await store.appendLog([], { ...hardState, commit: lastIndex });
+  return lastIndex;
 }
 
 /**

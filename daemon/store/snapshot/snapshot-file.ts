@@ -65,17 +65,14 @@ export async function streamSnapshotFile(
   }
 }
 
-async function* withChecksum(file: FileHandle, size: number): AsyncGenerator<Buffer> {
-  try {
-    const checksum = createHash('sha256');
-    for await (const chunk of chunksOf(file, size)) {
-      checksum.update(chunk);
-      yield chunk;
-    }
-    yield checksum.digest();
-  } finally {
-    await file.close();
+async function* withChecksum(opened: FileHandle, size: number): AsyncGenerator<Buffer> {
+  await using file = opened;
+  const checksum = createHash('sha256');
+  for await (const chunk of chunksOf(file, size)) {
+    checksum.update(chunk);
+    yield chunk;
   }
+  yield checksum.digest();
 }
 
 async function* chunksOf(file: FileHandle, size: number): AsyncGenerator<Buffer> {

@@ -81,15 +81,12 @@ type StoreTest = (name: string, body: (t: Test, store: Store, base: number) => P
 export async function storeContract(t: Test, open: () => Promise<StoreUnderTest>): Promise<void> {
   const test: StoreTest = (name, body) =>
     t.test(name, async (t) => {
+      await using running = new AsyncDisposableStack();
       const { store, stop } = await open();
+      running.defer(stop);
       // A store's own timers and threads may leave the process free to exit; a test in flight does not.
-      const held = setInterval(() => {}, 1000);
-      try {
-        await body(t, store, (await store.range({ ...everything, countOnly: true })).revision);
-      } finally {
-        clearInterval(held);
-        await stop();
-      }
+      running.use(setInterval(() => {}, 1000));
+      await body(t, store, (await store.range({ ...everything, countOnly: true })).revision);
     });
 
   await keyValueContract(test);

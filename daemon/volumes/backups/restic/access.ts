@@ -1,6 +1,6 @@
 // The environment and the flags with which restic opens a repository. No flag holds a secret.
 import { randomUUID } from 'node:crypto';
-import { type FileHandle, open, readFile, realpath, unlink } from 'node:fs/promises';
+import { open, readFile, realpath, unlink } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { unescape as percentDecode } from 'node:querystring';
 import { rootCertificates } from 'node:tls';
@@ -84,32 +84,28 @@ export async function caCertOf({ caCert, env }: Repository): Promise<string | un
 
 /** Keys and certificates are files without a name, in memory, so not even a SIGKILL leaves one behind. */
 export async function withAccess<T>(repository: Repository, use: (access: Access) => Promise<T>): Promise<T> {
-  const handles: FileHandle[] = [];
+  await using handles = new AsyncDisposableStack();
   const file: MemoryFile = async (content) => {
     const path = `/dev/shm/balsa-${randomUUID()}`;
-    const handle = await open(path, 'wx', 0o600);
-    handles.push(handle);
+    const handle = handles.use(await open(path, 'wx', 0o600));
     await unlink(path);
     await handle.writeFile(content);
     return `${await realpath('/proc/self')}/fd/${handle.fd}`;
   };
-  try {
-    const { location, password, caCert } = repository;
-    const env = {
-      PATH: programDirectories().join(':'),
-      HOME: homedir(),
-      RESTIC_PROGRESS_FPS: '2',
-      ...proxyVariablesForChild(),
-      ...(await trustVariables(file)),
-      ...repository.env,
-      RESTIC_REPOSITORY: location,
-      RESTIC_PASSWORD: password,
-    };
-    const sshOptions = await sshOptionsOf(repository, file);
-    const caFile = caCert ? await file(caCert) : undefined;
-    const flags = [...(caFile ? ['--cacert', caFile] : []), ...sshFlags(location, sshOptions)];
-    return await use({ env, flags, sshOptions, caFile });
-  } finally {
-    await Promise.all(handles.map((handle) => handle.close()));
-  }
+
+  const { location, password, caCert } = repository;
+  const env = {
+    PATH: programDirectories().join(':'),
+    HOME: homedir(),
+    RESTIC_PROGRESS_FPS: '2',
+    ...proxyVariablesForChild(),
+    ...(await trustVariables(file)),
+    ...repository.env,
+    RESTIC_REPOSITORY: location,
+    RESTIC_PASSWORD: password,
+  };
+  const sshOptions = await sshOptionsOf(repository, file);
+  const caFile = caCert ? await file(caCert) : undefined;
+  const flags = [...(caFile ? ['--cacert', caFile] : []), ...sshFlags(location, sshOptions)];
+  return await use({ env, flags, sshOptions, caFile });
 }
