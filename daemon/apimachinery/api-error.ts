@@ -99,6 +99,10 @@ export async function unlessNotFound<T>(request: Promise<T>): Promise<T | undefi
   }
 }
 
+/** Returns undefined if the object to be created exists. */
+export const unlessAlreadyExists = <T>(request: Promise<T>): Promise<T | undefined> =>
+  request.catch((error: unknown) => (isApiError(error, 'AlreadyExists') ? undefined : Promise.reject(error)));
+
 /** For a reference that a pod may mark `optional`: only such an object may be missing. */
 export const unlessOptional = <T>(optional: boolean | undefined, request: Promise<T>): Promise<T | undefined> =>
   optional === true ? unlessNotFound(request) : request;

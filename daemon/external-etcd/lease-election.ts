@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { apiError, isApiError } from '../apimachinery/api-error.ts';
+import { apiError, isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
 import { formatMicroTime } from '../apimachinery/time.ts';
 import type { Lease } from '../apimachinery/types/coordination-v1.ts';
 import { leases } from '../apimachinery/types/resources.ts';
@@ -146,10 +146,7 @@ export class LeaseElection {
   }
 
   async #read(client: ApiClient): Promise<Lease | undefined> {
-    const lease = await client.get(leases, key).catch((error: unknown) => {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    });
+    const lease = await unlessNotFound(client.get(leases, key));
     // Deleting the Lease does not stop its holder, so the last one that was seen counts.
     if (lease !== undefined) this.#observe(lease);
     return lease;

@@ -1,4 +1,4 @@
-import { isApiError } from '../apimachinery/api-error.ts';
+import { unlessNotFound } from '../apimachinery/api-error.ts';
 import { controlPlaneLabel, k3sRolesLabel } from '../apimachinery/node-roles.ts';
 import type { Node } from '../apimachinery/types/core-v1.ts';
 import { nodes } from '../apimachinery/types/resources.ts';
@@ -39,9 +39,7 @@ export function labelServers(options: {
       if (changes.length === 0) continue;
       const values = changes.map(([label, isWanted]) => [label, isWanted ? '' : null]);
       const patch = { metadata: { labels: Object.fromEntries(values) } };
-      await client.patch(nodes, { name }, patch, { type: 'merge' }).catch((error: unknown) => {
-        if (!isApiError(error, 'NotFound')) throw error;
-      });
+      await unlessNotFound(client.patch(nodes, { name }, patch, { type: 'merge' }));
     }
   };
   const settling = new Mutex();

@@ -100,45 +100,28 @@ export type AgentPki = Awaited<ReturnType<typeof openAgentPki>>;
 
 const joinOf = ({ join }: Config): JoinAddress | undefined => (join === '' ? undefined : parseJoinAddress(join));
 
-export function openAgentCertificates(_: unknown, context: NodeContext): Promise<AgentPki> {
-  const {
-    config: { dataDir, nodeName, nodeIp },
-    servers,
-    startup,
-    log,
-  } = context;
-  return openAgentPki({
-    dataDir,
-    nodeName,
-    nodeIp,
-    servers,
-    join: joinOf(context.config),
-    ...startup,
-    logger: log('client'),
-  });
+export function openAgentCertificates(_: unknown, { config, servers, startup, log }: NodeContext): Promise<AgentPki> {
+  const { dataDir, nodeName, nodeIp } = config;
+  return openAgentPki({ dataDir, nodeName, nodeIp, servers, join: joinOf(config), ...startup, logger: log('client') });
 }
 
 export function checkAgentMembership(
   { 'agent-certificates': pki }: NodeNeeds<'agent-certificates'>,
-  context: NodeContext,
+  { config, servers, settings, logger }: NodeContext,
 ): MembershipCheck {
-  const {
-    config: { dataDir },
-    servers,
-    logger,
-  } = context;
+  const { dataDir } = config;
   return startMembershipCheck({
     pair: pki.pairs.kubelet,
     ca: () => pki.ca,
     servers: async () => servers,
-    join: joinOf(context.config),
+    join: joinOf(config),
     onServers(apiServers) {
       replaceServers(servers, apiServers);
       changeMembership(dataDir, { apiServers });
       logger.info({ servers }, 'the API servers have changed');
     },
     onRemoved: () => endRemoved(dataDir),
-    onSettings: (values) => context.settings.follow(values),
+    onSettings: (values) => settings.follow(values),
     onRanges: (ranges) => learnDualStackRanges(dataDir, ranges, logger),
     logger,
   });

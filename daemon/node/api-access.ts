@@ -41,26 +41,20 @@ export function accessOf(config: Config): AccessOptions {
     authorizationConfig: config.authorizationConfig || undefined,
     modes: config.authorizationMode as NonNullable<AccessOptions['modes']>,
     ...(config.tokenAuthFile === '' ? {} : { tokenFile: config.tokenAuthFile }),
-    ...(tokenWebhook === ''
-      ? {}
-      : { tokenWebhook: kubeconfig('--authentication-token-webhook-config-file', tokenWebhook) }),
-    ...(accessWebhook === ''
-      ? {}
-      : { accessWebhook: kubeconfig('--authorization-webhook-config-file', accessWebhook) }),
-    ...(config.oidcIssuerUrl === ''
-      ? {}
-      : {
-          openIdConnect: {
-            issuerUrl: config.oidcIssuerUrl,
-            clientId: config.oidcClientId,
-            ...(config.oidcCaFile === '' ? {} : { ca: readTextFile(config.oidcCaFile) }),
-            usernameClaim: config.oidcUsernameClaim,
-            usernamePrefix: config.oidcUsernamePrefix,
-            groupsClaim: config.oidcGroupsClaim,
-            groupsPrefix: config.oidcGroupsPrefix,
-            requiredClaims: config.oidcRequiredClaim,
-            signingAlgorithms: config.oidcSigningAlgs,
-          },
-        }),
+    ...(tokenWebhook && { tokenWebhook: kubeconfig('--authentication-token-webhook-config-file', tokenWebhook) }),
+    ...(accessWebhook && { accessWebhook: kubeconfig('--authorization-webhook-config-file', accessWebhook) }),
+    ...(config.oidcIssuerUrl && {
+      openIdConnect: {
+        issuerUrl: config.oidcIssuerUrl,
+        clientId: config.oidcClientId,
+        ...(config.oidcCaFile && { ca: readTextFile(config.oidcCaFile) }),
+        usernameClaim: config.oidcUsernameClaim,
+        usernamePrefix: config.oidcUsernamePrefix,
+        groupsClaim: config.oidcGroupsClaim,
+        groupsPrefix: config.oidcGroupsPrefix,
+        requiredClaims: config.oidcRequiredClaim,
+        signingAlgorithms: config.oidcSigningAlgs,
+      },
+    }),
   };
 }

@@ -1,4 +1,4 @@
-import { isApiError } from '../apimachinery/api-error.ts';
+import { unlessAlreadyExists, unlessNotFound } from '../apimachinery/api-error.ts';
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import { configmaps } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -43,14 +43,8 @@ export function scheduleOf(configMap: ConfigMap | undefined): SnapshotSchedule {
   return { everySeconds: number(everySeconds), keep: number(keep), directory, ...cronOf(configMap?.data ?? {}) };
 }
 
-export async function readScheduleConfig(client: ApiClient): Promise<ConfigMap | undefined> {
-  try {
-    return await client.get(configmaps, key);
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
-}
+export const readScheduleConfig = (client: ApiClient): Promise<ConfigMap | undefined> =>
+  unlessNotFound(client.get(configmaps, key));
 
 /** As this server's copy of the store has it, for when there is no quorum. Throws when ConfigMaps are encrypted. */
 export async function localScheduleConfig(store: Store): Promise<ConfigMap | undefined> {
@@ -63,11 +57,7 @@ export async function localScheduleConfig(store: Store): Promise<ConfigMap | und
 
 /** Gives a new cluster its schedule. */
 export async function createDefaultSchedule(client: ApiClient): Promise<void> {
-  try {
-    await client.create(configmaps, { metadata: { ...key }, data: scheduleData(defaultSchedule) });
-  } catch (error) {
-    if (!isApiError(error, 'AlreadyExists')) throw error;
-  }
+  await unlessAlreadyExists(client.create(configmaps, { metadata: { ...key }, data: scheduleData(defaultSchedule) }));
 }
 
 /** Whether this schedule took the snapshot on this server. A label without a format names no schedule: its time decides. */

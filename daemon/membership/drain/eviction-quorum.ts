@@ -14,9 +14,5 @@ export function quorumCheckOfEvictions(store: ClusterStore): (node: string) => P
       .catch((error: unknown) => `the store cannot tell whether its quorum needs ${node}: ${errorMessage(error)}`)
       .finally(() => running.delete(node));
 
-  return (node) => {
-    const check = running.get(node) ?? begin(node);
-    running.set(node, check);
-    return check;
-  };
+  return (node) => running.getOrInsertComputed(node, begin);
 }

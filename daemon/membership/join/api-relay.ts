@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { unbracketHost } from '../../lib/host-port.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -23,25 +24,13 @@ export interface ApiRelay {
 const connectWithinMs = 2000;
 const checkEveryMs = 1000;
 
-function reach(server: string): Promise<Socket> {
+async function reach(server: string): Promise<Socket> {
   const { hostname, port } = new URL(server);
-  return new Promise((resolve, reject) => {
-    const socket = connect({
-      host: unbracketHost(hostname),
-      port: Number(port || 443),
-      noDelay: true,
-      ...tcpKeepalive,
-    });
-    socket.setTimeout(connectTimeoutFor(unbracketHost(hostname), connectWithinMs), () =>
-      socket.destroy(new Error('no connection in time')),
-    );
-    socket.once('error', reject);
-    socket.once('connect', () => {
-      socket.setTimeout(0);
-      socket.off('error', reject);
-      resolve(socket);
-    });
-  });
+  const host = unbracketHost(hostname);
+  const socket = connect({ host, port: Number(port || 443), noDelay: true, ...tcpKeepalive });
+  socket.setTimeout(connectTimeoutFor(host, connectWithinMs), () => socket.destroy(new Error('no connection in time')));
+  await once(socket, 'connect');
+  return socket.setTimeout(0);
 }
 
 /** The kernel of a server that hangs still accepts connections, so one that has an alternative must also answer a ping. */
@@ -141,13 +130,7 @@ export async function startApiRelay(options: ApiRelayOptions): Promise<ApiRelay>
     ),
   );
   const destroySockets = trackSockets(listener);
-  await new Promise<void>((resolve, reject) => {
-    listener.once('error', reject);
-    listener.listen(options.port, '127.0.0.1', () => {
-      listener.off('error', reject);
-      resolve();
-    });
-  });
+  await once(listener.listen(options.port, '127.0.0.1'), 'listening');
   return {
     port: (listener.address() as { port: number }).port,
     async stop() {

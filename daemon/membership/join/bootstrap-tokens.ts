@@ -1,6 +1,7 @@
 import { timingSafeEqual } from 'node:crypto';
-import { apiError, isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { apiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { ObjectList } from '../../apimachinery/resource.ts';
+import { formatTime } from '../../apimachinery/time.ts';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import { secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -80,16 +81,9 @@ export async function createToken(
     throw apiError('BadRequest', 'the lifetime of a token must be between one second and ten years');
   const id = randomPart(6);
   const secret = randomPart(16);
-  const body = JSON.stringify(
-    tokenSecret(
-      role,
-      { id, secret },
-      {
-        expiration: new Date(Date.now() + options.ttlSeconds * 1000).toISOString().replace(/\.\d+Z$/, 'Z'),
-        ...(options.description === '' ? {} : { description: options.description }),
-      },
-    ),
-  );
+  const { ttlSeconds, description } = options;
+  const expiration = formatTime(new Date(Date.now() + ttlSeconds * 1000));
+  const body = JSON.stringify(tokenSecret(role, { id, secret }, { expiration, ...(description && { description }) }));
   await caller.json({ method: 'POST', path: collection, body });
   return { id, secret };
 }
@@ -122,14 +116,8 @@ export async function deleteAllTokens(client: ApiClient): Promise<number> {
 export async function admittedRole(client: ApiClient, token: string): Promise<TokenSummary | undefined> {
   const [, id, given] = /^([a-z0-9]{6})\.([a-z0-9]{16})$/.exec(token) ?? [];
   if (id === undefined || given === undefined) return undefined;
-  let secret: Secret;
-  try {
-    secret = await client.get(secrets, tokenKey(id));
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
-  if (secret.metadata.deletionTimestamp !== undefined) return undefined;
+  const secret = await unlessNotFound(client.get(secrets, tokenKey(id)));
+  if (secret === undefined || secret.metadata.deletionTimestamp !== undefined) return undefined;
   const expected = Buffer.from(field(secret, 'token-secret'));
   const actual = Buffer.from(given);
   if (secret.type !== secretType || field(secret, 'token-id') !== id) return undefined;

@@ -56,6 +56,11 @@ function readSettings(settings: ClusterSettings): ClusterConfig {
   return values as unknown as ClusterConfig;
 }
 
+function membershipOf({ role, nodeName, nodeIp }: Config, settings: ClusterSettings): Membership {
+  const { apiServers, disabledParts: disable } = settings;
+  return { role, nodeName, nodeIp, settings: readSettings(settings), apiServers, disable };
+}
+
 const unixSeconds = (): bigint => BigInt(Math.floor(Date.now() / 1000));
 
 const pkiDir = (config: Config): string => join(config.dataDir, 'pki');
@@ -102,14 +107,7 @@ async function joinAsAgent(config: Config, call: Caller, admission: Admission, l
   rememberJoinSettings(config.dataDir, reply.settings.storedSettings);
   keepReplacedKeys(config.dataDir, [{ path: 'ca.crt', text: reply.ca }], logger);
   writeCertificates(pkiDir(config), made, reply);
-  return {
-    role: config.role,
-    nodeName: config.nodeName,
-    nodeIp: config.nodeIp,
-    settings: readSettings(reply.settings),
-    apiServers,
-    disable: reply.settings.disabledParts,
-  };
+  return { ...membershipOf(config, reply.settings), apiServers };
 }
 
 async function joinAsServer(config: Config, call: Caller, admission: Admission, logger: Logger): Promise<Membership> {
@@ -126,12 +124,7 @@ async function joinAsServer(config: Config, call: Caller, admission: Admission, 
     writeRemovedNodes(removedNodesFile(config.dataDir), { [config.nodeName]: reply.removedAt });
   rememberJoinSettings(config.dataDir, reply.settings.storedSettings);
   const joined: Membership = {
-    role: config.role,
-    nodeName: config.nodeName,
-    nodeIp: config.nodeIp,
-    settings: readSettings(reply.settings),
-    apiServers: reply.settings.apiServers,
-    disable: reply.settings.disabledParts,
+    ...membershipOf(config, reply.settings),
     ...(reply.settings.apiAddress === '' ? {} : { apiAddress: reply.settings.apiAddress }),
   };
   if (config.storeEndpoints.length > 0) {

@@ -1,7 +1,7 @@
 // A server stores the secrets of its token files as bootstrap tokens, so that every server admits the same nodes.
 
 import { statSync } from 'node:fs';
-import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessAlreadyExists, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { configmaps, secrets } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { newSecretAdvice } from '../../config/secret-strength.ts';
@@ -29,20 +29,16 @@ export interface JoinSecretsOptions {
   readonly logger: Logger;
 }
 
-function ignoreAlreadyExists(error: unknown): void {
-  if (!isApiError(error, 'AlreadyExists')) throw error;
-}
-
 /** Replaces the role's secret with one that is new to the cluster. Returns the role that the secret admits, if any. */
 async function storeOnce(client: ApiClient, role: TokenRole, secret: JoinSecret): Promise<string | undefined> {
   const history = new Map(Object.entries((await unlessNotFound(client.get(configmaps, historyKey)))?.data ?? {}));
   if (history.has(secret.id))
     return (await unlessNotFound(client.get(secrets, tokenKey(secret.id)))) && history.get(secret.id);
   const fields = { 'proof-key': secret.proofKey, description: `from ${tokenFileFlags[role]}` };
-  await client.create(secrets, tokenSecret(role, secret, fields)).catch(ignoreAlreadyExists);
+  await unlessAlreadyExists(client.create(secrets, tokenSecret(role, secret, fields)));
   for (const [id, itsRole] of history) if (itsRole === role) await unlessNotFound(client.delete(secrets, tokenKey(id)));
   // Last, so that a start that is cut off repeats the rest.
-  await client.create(configmaps, { metadata: { ...historyKey } }).catch(ignoreAlreadyExists);
+  await unlessAlreadyExists(client.create(configmaps, { metadata: { ...historyKey } }));
   await client.patch(configmaps, historyKey, { data: { [secret.id]: role } }, { type: 'merge' });
   return role;
 }

@@ -1,7 +1,7 @@
 // Keeps a node's name to one machine. A Node object does not show every name that has certificates: it appears only some
 // seconds after the join, and `kubectl delete node` revokes nothing. So the ConfigMap `kube-system/balsa-joined-nodes`
 // records when each name last joined.
-import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { unlessAlreadyExists, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps } from '../../apimachinery/types/resources.ts';
@@ -44,10 +44,7 @@ export async function claimName(
 }
 
 async function recordJoin(client: ApiClient, record: ConfigMap | undefined, name: string): Promise<void> {
-  if (record === undefined)
-    await client.create(configmaps, { metadata: { ...key } }).catch((error: unknown) => {
-      if (!isApiError(error, 'AlreadyExists')) throw error;
-    });
+  if (record === undefined) await unlessAlreadyExists(client.create(configmaps, { metadata: { ...key } }));
 
   const newestFirst = Object.entries(record?.data ?? {}).sort(([, a], [, b]) => Date.parse(b) - Date.parse(a));
   const forgotten = Object.fromEntries(newestFirst.slice(maxNames).map(([old]) => [old, null]));

@@ -5,7 +5,7 @@ import {
   type RemoveNodeRequest,
   type RemoveNodeStep,
 } from '../../../proto/generated/balsa/control/v1/nodes.ts';
-import { apiError, isApiError, isTooLate, unlessNotFound } from '../../apimachinery/api-error.ts';
+import { apiError, isTooLate, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { adviceWithPeers, applicationWithPeers, lookupAmong } from '../../apimachinery/balsa/operators.ts';
 import { isNodeReady } from '../../apimachinery/conditions.ts';
 import type { Identity } from '../../apimachinery/identity.ts';
@@ -48,14 +48,8 @@ export interface NodeRemoval {
 const checks = 5;
 const obstaclePollMs = 1000;
 
-async function nodeObject(client: ApiClient, name: string): Promise<Node | undefined> {
-  try {
-    return await retryOnSlowStore(() => client.get(nodes, { name }));
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
-}
+const nodeObject = (client: ApiClient, name: string): Promise<Node | undefined> =>
+  unlessNotFound(retryOnSlowStore(() => client.get(nodes, { name })));
 
 /** Only administrators, and an agent about itself. A server leaves with its administrator's certificate. */
 function admit(caller: Identity, node: string, isServer: boolean): void {

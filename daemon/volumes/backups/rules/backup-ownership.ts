@@ -1,5 +1,5 @@
 // Decides which cluster and namespace own a backup. The control API and the leader share these rules.
-import { isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { unlessAlreadyExists, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import type { ConfigMap, PersistentVolume, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { configmaps, namespaces } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
@@ -55,11 +55,7 @@ export async function grantBackup(client: ApiClient, namespace: string, backup: 
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Namespace', name: namespace, uid }];
   const metadata = { ...grantKey(uid, backup), ownerReferences };
   const grant: ConfigMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { grantedBy: user } };
-  try {
-    await client.create(configmaps, grant);
-  } catch (error) {
-    if (!isApiError(error, 'AlreadyExists')) throw error;
-  }
+  await unlessAlreadyExists(client.create(configmaps, grant));
 }
 
 export const isGranted = async (client: ApiClient, namespaceUid: string, backup: string): Promise<boolean> =>

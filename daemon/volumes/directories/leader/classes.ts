@@ -1,5 +1,5 @@
 import { isAbsolute, resolve } from 'node:path';
-import { isApiError } from '../../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../../apimachinery/api-error.ts';
 import type { Node } from '../../../apimachinery/types/core-v1.ts';
 import { nodes, storageclasses } from '../../../apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../apimachinery/types/storage-v1.ts';
@@ -28,9 +28,7 @@ export function tellClassPaths(context: ProvisionerContext): void {
     const node = nodeInformer.lister.get(name);
     if (node === undefined || !isBehind(node)) return;
     const patch = { metadata: { annotations: { [classPathsAnnotation]: wanted ?? null } } };
-    await context.client.patch(nodes, { name }, patch, { type: 'merge' }).catch((error: unknown) => {
-      if (!isApiError(error, 'NotFound')) throw error;
-    });
+    await unlessNotFound(context.client.patch(nodes, { name }, patch, { type: 'merge' }));
   });
   const nodeChanged = (node: Node): void => {
     if (isBehind(node)) queue.add(node.metadata.name ?? '');

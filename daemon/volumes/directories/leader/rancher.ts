@@ -1,7 +1,7 @@
 // Balsa's provisioner also serves the classes of Rancher's local-path provisioner, which k3s ships, unless Rancher's
 // provisioner is installed in the cluster.
 import { isAbsolute, resolve } from 'node:path';
-import { isApiError } from '../../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../../apimachinery/api-error.ts';
 import type { Deployment } from '../../../apimachinery/types/apps-v1.ts';
 import type { Container, PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import { configmaps, deployments, subjectaccessreviews } from '../../../apimachinery/types/resources.ts';
@@ -109,9 +109,7 @@ export async function chooseDirectory(
   const { name = '' } = storageClass.metadata;
   const isK3sClass = storageClass.provisioner === rancherProvisioner || name === 'local-path';
   if (directory !== undefined || !isK3sClass || !standsIn(context)) return { directory };
-  const config = await context.client.get(configmaps, configKey).catch((error: unknown) => {
-    if (!isApiError(error, 'NotFound')) throw error;
-  });
+  const config = await unlessNotFound(context.client.get(configmaps, configKey));
   const text = config?.data?.['config.json'];
   try {
     return { directory: text === undefined ? undefined : pathIn(text, name, claim) };

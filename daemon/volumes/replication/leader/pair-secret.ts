@@ -1,6 +1,6 @@
 // The Secret with which a volume's two copies authenticate each other.
 import { randomBytes } from 'node:crypto';
-import { isApiError, unlessNotFound } from '../../../apimachinery/api-error.ts';
+import { unlessAlreadyExists, unlessNotFound } from '../../../apimachinery/api-error.ts';
 import type { PersistentVolume } from '../../../apimachinery/types/core-v1.ts';
 import { secrets } from '../../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../client/api-client.ts';
@@ -27,9 +27,7 @@ export async function syncPairSecret(
     const ownerReferences = [{ apiVersion: 'v1', kind: 'PersistentVolume', name, uid }];
     const data = { secret: btoa(randomBytes(secretBytes).toString('hex')) };
     const secret = { metadata: { ...wanted, ownerReferences }, immutable: true, data };
-    await client.create(secrets, secret).catch((error: unknown) => {
-      if (!isApiError(error, 'AlreadyExists')) throw error;
-    });
+    await unlessAlreadyExists(client.create(secrets, secret));
   }
   for (const earlier of existing.filter((one) => one !== wanted?.name))
     await unlessNotFound(client.delete(secrets, { namespace, name: earlier }));
