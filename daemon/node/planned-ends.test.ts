@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { drainedLabel } from '../apimachinery/balsa/drained-label.ts';
 import { isNodeReady, isPodActive, isPodReady } from '../apimachinery/conditions.ts';
+import { workload } from '../apimachinery/testing/objects.ts';
 import type { DeploymentStrategy } from '../apimachinery/types/apps-v1.ts';
 import type { PodSpec } from '../apimachinery/types/core-v1.ts';
 import { deployments, nodes, poddisruptionbudgets, pods, services } from '../apimachinery/types/resources.ts';
@@ -58,18 +59,12 @@ async function setUp(t: Test, fastFailover = true) {
       await client.patch(pods, objectKey(pod), patch, { type: 'strategic', subresource: 'status' });
   }
   async function deploy(app: string, more: Partial<PodSpec> = {}, strategy: DeploymentStrategy = {}) {
-    const spec = {
-      containers: [{ name: 'app', image: 'app:v1' }],
-      readinessGates: [{ conditionType: 'gate' }],
-      ...more,
-    };
-    const template = { metadata: { labels: { app } }, spec };
-    const selector = { matchLabels: { app } };
+    const fields = { image: 'app:v1', readinessGates: [{ conditionType: 'gate' }], ...more };
     await client.create(services, {
       metadata: { namespace, name: app },
       spec: { selector: { app }, clusterIP: 'None' },
     });
-    await client.create(deployments, { metadata: { namespace, name: app }, spec: { selector, template, strategy } });
+    await client.create(deployments, workload(app, { strategy }, fields));
     await reaches(app, 'n1 unready');
     await makeReady(app);
     await reaches(app, 'n1 ready');

@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { workload } from '../apimachinery/testing/objects.ts';
+import { claim, delayedClass } from '../apimachinery/testing/storage-objects.ts';
 import {
   deployments,
   events,
@@ -80,14 +81,9 @@ async function transition(node: string, step: NodeTransitionName): Promise<void>
 }
 
 async function createClaim(name: string, replicas: string, volumeBindingMode = 'WaitForFirstConsumer'): Promise<void> {
-  await client.create(storageclasses, {
-    metadata: { name },
-    provisioner: localPathProvisioner,
-    volumeBindingMode,
-    parameters: { replicas },
-  });
-  const spec = { storageClassName: name, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
-  await client.create(persistentvolumeclaims, { metadata: { namespace, name }, spec });
+  const fields = { provisioner: localPathProvisioner, volumeBindingMode, parameters: { replicas } };
+  await client.create(storageclasses, delayedClass(name, fields));
+  await client.create(persistentvolumeclaims, claim(name, { storageClassName: name }));
 }
 
 t.test('a claim waits for two nodes that can hold a copy, and then goes on', async (t) => {

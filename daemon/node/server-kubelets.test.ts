@@ -22,8 +22,9 @@ async function startKubelet(t, ...names) {
   };
   const dialerFor = (key, address) => ({ key, dial: async () => connect(address) });
   const client = { get: async () => ({ metadata: { name: 'n' }, status }) };
-  const kubelets = openKubelets({ ca: ca.cert }, dialerFor, { onStop: (stop) => t.teardown(stop) })(client);
-  return (input) => runJob(kubelets, 'n', { input }, { signal: new AbortController().signal });
+  const kubelets = openKubelets({ ca: ca.cert } as never, dialerFor, { onStop: (stop) => t.teardown(stop) });
+  return (input) =>
+    runJob(kubelets(client as never), 'n', { input } as never, { signal: new AbortController().signal });
 }
 
 t.test("an agent with a server's name and address gets no input that is for a server", async (t) => {

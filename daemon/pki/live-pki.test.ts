@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import t from 'tap';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { followRenewals } from '../transport/tls/renewals.ts';
 import { openPki } from './live-pki.ts';
@@ -27,10 +27,8 @@ t.test('a port shows the new certificate to new connections, and keeps the old o
     socket.pipe(socket),
   );
   followRenewals(server, pki.renewals, context);
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  const port = await listenOnLoopback(server);
   const visit = async (): Promise<{ socket: TLSSocket; shown: string }> => {
-    const { port } = server.address() as AddressInfo;
     // Certificates made for a clock that was moved forward are not valid yet.
     const socket = connect({ host: '127.0.0.1', port, cert: admin.cert, key: admin.key, rejectUnauthorized: false });
     await once(socket, 'secureConnect');

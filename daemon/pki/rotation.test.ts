@@ -110,8 +110,8 @@ t.test(
     }, 20);
     t.teardown(() => clearInterval(asking));
     const send = stepSender({ memberId: 1n, client, rotation }, undefined);
-    for await (const { text } of rotateCas({ client, store, send, force: false, signal: new AbortController().signal }))
-      told.push(text);
+    const options = { client, store, send, access: undefined, force: false, signal: new AbortController().signal };
+    for await (const { text } of rotateCas(options)) told.push(text);
     await t.rejects(rotation.takeStep(client, abandonedStep, abandoned), /has taken over/);
     t.equal(rotation.problem(later), undefined);
     t.equal(publicKeysOf(pki.serviceAccount.publicKey).length, 1);

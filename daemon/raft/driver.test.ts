@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { until } from '../lib/testing/eventually.ts';
 import { bootstrapEntries } from './bootstrap.ts';
 import type { DiskEntry } from './disk-log.ts';
@@ -57,14 +57,16 @@ class FakeDisk implements ReplicaDisk {
   }
 }
 
-async function single(
-  disk: FakeDisk,
-  options = {},
-): Promise<{ driver: RaftDriver; events: EventEmitter; applied: () => number }> {
-  if (disk.entries.length === 0)
-    await disk.appendLog(bootstrapEntries([{ id: 1, context: undefined }]), { term: 1, vote: 0n, commit: 1 });
+/** A disk on which a new cluster of these members has begun. */
+async function diskOf(...ids: number[]): Promise<FakeDisk> {
+  const disk = new FakeDisk();
+  const members = ids.map((id) => ({ id, context: undefined }));
+  await disk.appendLog(bootstrapEntries(members), { term: 1, vote: 0n, commit: ids.length });
+  return disk;
+}
+
+function member(disk: FakeDisk, options = {}): { driver: RaftDriver; events: EventEmitter } {
   const events = new EventEmitter();
-  let applied = 0;
   const driver = new RaftDriver({
     id: 1,
     disk,
@@ -72,10 +74,7 @@ async function single(
     electionTimeout: 10_000,
     keepEntries: 100,
     proposalNumber: (data) => Number(Buffer.from(data.subarray(0, 8)).toString()) || 0,
-    onApplied: () => {
-      applied++;
-      events.emit('applied');
-    },
+    onApplied: () => events.emit('applied'),
     onReadable: (reads) => events.emit('readable', reads),
     onState: (state) => {
       if (state.leading) events.emit('leading', state);
@@ -85,15 +84,22 @@ async function single(
     onFatal: (error) => events.emit('fatal', error),
     ...options,
   });
-  return { driver, events, applied: () => applied };
+  return { driver, events };
 }
 
-t.test('a single member leads at once, and a busy one writes its proposals together', async (t) => {
-  const disk = new FakeDisk();
-  const { driver, events } = await single(disk);
+/** Starts the only member of a new cluster, and waits until it leads. */
+async function single(t: Test) {
+  const disk = await diskOf(1);
+  const { driver, events } = member(disk);
+  t.teardown(() => driver.stop());
   const leading = once(events, 'leading');
   driver.start();
   await leading;
+  return { disk, driver, events };
+}
+
+t.test('a single member leads at once, and a busy one writes its proposals together', async (t) => {
+  const { disk, driver, events } = await single(t);
   const before = disk.writes;
   for (let count = 0; count < 100; count++) driver.propose([Buffer.from(`${count}`)]);
   while (disk.applied.length < 102) await once(events, 'applied');
@@ -105,15 +111,10 @@ t.test('a single member leads at once, and a busy one writes its proposals toget
   const readable = once(events, 'readable');
   driver.read([7, 8]);
   t.strictSame(await readable, [[7, 8]]);
-  await driver.stop();
 });
 
 t.test('a log of large entries is cut though it has few', async (t) => {
-  const disk = new FakeDisk();
-  const { driver, events } = await single(disk);
-  const leading = once(events, 'leading');
-  driver.start();
-  await leading;
+  const { disk, driver, events } = await single(t);
   const large = Buffer.alloc(16 * 1024 * 1024);
   for (let count = 1; count <= 20; count++) {
     driver.propose([large]);
@@ -121,15 +122,12 @@ t.test('a log of large entries is cut though it has few', async (t) => {
   }
   t.ok(disk.compacted > 2, `cut at ${disk.compacted}`);
   t.ok(disk.entries.length - disk.compacted >= 8, 'what followers may need soon is there');
-  await driver.stop();
 });
 
 t.test('what a disk that failed was to write is never acknowledged, and the member stops', async (t) => {
-  const disk = new FakeDisk();
-  const { driver, events, applied } = await single(disk);
-  const leading = once(events, 'leading');
-  driver.start();
-  await leading;
+  const { disk, driver, events } = await single(t);
+  let applied = 0;
+  events.on('applied', () => applied++);
   disk.failure = new Error('input/output error');
   const fatal = once(events, 'fatal');
   driver.propose([Buffer.from('lost')]);
@@ -137,23 +135,18 @@ t.test('what a disk that failed was to write is never acknowledged, and the memb
   t.match(error, /input\/output error/);
   driver.propose([Buffer.from('too late')]);
   await new Promise((resolve) => setImmediate(resolve));
-  t.equal(applied(), 0);
-  await driver.stop();
+  t.equal(applied, 0);
 });
 
 t.test('a restarted member goes on where it was', async (t) => {
-  const disk = new FakeDisk();
-  const first = await single(disk);
-  const leading = once(first.events, 'leading');
-  first.driver.start();
-  await leading;
+  const { disk, ...first } = await single(t);
   first.driver.propose([Buffer.from('a')]);
   await once(first.events, 'applied');
   await first.driver.stop();
   // Applied, but neither that nor the commit index was synced: the log says again what is to be applied.
   disk.applied = disk.applied.slice(0, 1);
   disk.hardState = { ...disk.hardState, commit: 1 };
-  const second = await single(disk);
+  const second = member(disk);
   const again = once(second.events, 'applied');
   second.driver.start();
   await again;
@@ -162,43 +155,28 @@ t.test('a restarted member goes on where it was', async (t) => {
   await second.driver.stop();
 });
 
-/** A follower of member 2, which does nothing by the clock. */
-async function follower(): Promise<{ driver: RaftDriver; hear: () => void; forwarded: string[]; reads: string[] }> {
-  const disk = new FakeDisk();
-  const members = [1, 2, 3].map((id) => ({ id, context: undefined }));
-  await disk.appendLog(bootstrapEntries(members), { term: 1, vote: 0n, commit: 3 });
+/** A follower that has heard from its leader, member 2, and does nothing by the clock. */
+async function follower() {
   const forwarded: string[] = [];
   const reads: string[] = [];
-  const driver = new RaftDriver({
-    id: 1,
-    disk,
-    transport: {
-      send: (messages) => {
-        for (const { type, entries, context } of messages) {
-          if (type === 'propose') forwarded.push(...entries.map(({ data }) => Buffer.from(data).toString()));
-          if (type === 'readIndex') reads.push(context);
-        }
-      },
-      setPeers: () => {},
-      stop: async () => {},
-    },
+  const send = (messages) => {
+    for (const { type, entries, context } of messages) {
+      if (type === 'propose') forwarded.push(...entries.map(({ data }) => Buffer.from(data).toString()));
+      if (type === 'readIndex') reads.push(context);
+    }
+  };
+  const { driver } = member(await diskOf(1, 2, 3), {
+    transport: { send, setPeers: () => {}, stop: async () => {} },
     heartbeatInterval: 60_000,
     electionTimeout: 600_000,
-    keepEntries: 100,
-    proposalNumber: (data) => Number(Buffer.from(data.subarray(0, 8)).toString()) || 0,
-    onApplied: () => {},
-    onReadable: () => {},
-    onState: () => {},
-    onConfig: () => {},
-    describeChange: () => [],
     onFatal: (error) => t.fail(String(error)),
   });
-  return {
-    driver,
-    hear: () => driver.receive([message({ type: 'heartbeat', from: 2, to: 1, term: 2 })]),
-    forwarded,
-    reads,
+  const hear = async (): Promise<void> => {
+    driver.receive([message({ type: 'heartbeat', from: 2, to: 1, term: 2 })]);
+    await settled();
   };
+  await hear();
+  return { driver, hear, forwarded, reads };
 }
 
 const settled = async (): Promise<void> => {
@@ -211,8 +189,6 @@ t.test('proposals wait while the leader is silent, and go to it when it is heard
   t.intercept(performance, 'now', { value: () => clock() + passed, configurable: true, writable: true });
 
   const { driver, hear, forwarded } = await follower();
-  hear();
-  await settled();
   driver.propose([Buffer.from('at once')]);
   await settled();
   t.strictSame(forwarded, ['at once']);
@@ -221,15 +197,12 @@ t.test('proposals wait while the leader is silent, and go to it when it is heard
   driver.propose([Buffer.from('later')]);
   await settled();
   t.strictSame(forwarded, ['at once']);
-  hear();
-  await settled();
+  await hear();
   t.strictSame(forwarded, ['at once', 'later']);
 });
 
 t.test('after an election, only the proposals that the new leader lacks are repeated', async (t) => {
-  const { driver, hear, forwarded } = await follower();
-  hear();
-  await settled();
+  const { driver, forwarded } = await follower();
   driver.propose(['1', '2', 'without a number'].map((text) => Buffer.from(text)));
   await settled();
   forwarded.length = 0;
@@ -246,9 +219,7 @@ t.test('after an election, only the proposals that the new leader lacks are repe
 });
 
 t.test('a proposal that a snapshot may hold is not repeated', async (t) => {
-  const { driver, hear, forwarded } = await follower();
-  hear();
-  await settled();
+  const { driver, forwarded } = await follower();
   driver.propose([Buffer.from('1')]);
   const snapshot = { metadata: { index: 9, term: 2, config: driver.config }, data: Buffer.alloc(0) };
   const state = { install: async () => {}, discard: () => t.fail('the snapshot is needed') };
@@ -263,9 +234,7 @@ t.test('a proposal that a snapshot may hold is not repeated', async (t) => {
 
 t.test('a restarted member cannot take the answer to an earlier read for that to a new one', async (t) => {
   const contexts = new Set<string>();
-  for (const { driver, hear, reads } of [await follower(), await follower()]) {
-    hear();
-    await settled();
+  for (const { driver, reads } of [await follower(), await follower()]) {
     driver.read([1]);
     contexts.add(reads[0]);
   }
@@ -274,13 +243,8 @@ t.test('a restarted member cannot take the answer to an earlier read for that to
 
 t.test('a single member has no timer, until its disk is full or another member is added', async (t) => {
   const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
-  const disk = new FakeDisk();
-  const { driver, events } = await single(disk);
-  t.teardown(() => driver.stop());
   const others = timers();
-  const leading = once(events, 'leading');
-  driver.start();
-  await leading;
+  const { disk, driver, events } = await single(t);
   t.equal(timers(), others);
 
   disk.makeRoom = () => 0;
@@ -296,23 +260,20 @@ t.test('a single member has no timer, until its disk is full or another member i
 
 t.test('a leader whose disk hangs hands over, though its heartbeats go on', async (t) => {
   const ids = [1, 2, 3];
-  const disks = ids.map(() => new FakeDisk());
-  const members = bootstrapEntries(ids.map((id) => ({ id, context: undefined })));
-  for (const disk of disks) await disk.appendLog(members, { term: 1, vote: 0n, commit: ids.length });
+  const disks = await Promise.all(ids.map(() => diskOf(...ids)));
   const send = (messages) => {
     for (const one of messages) setImmediate(() => drivers[one.to - 1].receive([one]));
   };
-  const start = (id) => single(disks[id - 1], { id, transport: { send }, heartbeatInterval: 20, electionTimeout: 200 });
-  const drivers = (await Promise.all(ids.map(start))).map(({ driver }) => driver);
+  const options = { transport: { send }, heartbeatInterval: 20, electionTimeout: 200 };
+  const drivers = ids.map((id) => member(disks[id - 1], { id, ...options }).driver);
   for (const driver of drivers) driver.start();
   const leaderBut = (old) => until(() => drivers.find((one) => one !== old && one.node.raft.role === 'leader'));
   const first = await leaderBut(undefined);
   const disk = disks[drivers.indexOf(first)];
-  const recovery = new EventEmitter();
-  const recovered = once(recovery, 'done');
-  disk.appendLog = (...args) => recovered.then(() => FakeDisk.prototype.appendLog.apply(disk, args));
+  const recovery = Promise.withResolvers<void>();
+  disk.appendLog = (...args) => recovery.promise.then(() => FakeDisk.prototype.appendLog.apply(disk, args));
   first.propose([Buffer.from('1')]);
   t.not(await leaderBut(first), first);
-  recovery.emit('done');
+  recovery.resolve();
   await Promise.all(drivers.map((driver) => driver.stop()));
 });

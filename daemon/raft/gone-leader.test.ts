@@ -115,6 +115,10 @@ t.test(
   },
 );
 
+function unexpected(): never {
+  throw new Error('no snapshot or checksum is exchanged');
+}
+
 async function peer(test: Test, id: number, handler: Partial<PeerHandler>): Promise<PeerServer> {
   const server = await connectPeers({
     id,
@@ -131,16 +135,10 @@ async function peer(test: Test, id: number, handler: Partial<PeerHandler>): Prom
       snapshotSent() {},
       ...handler,
     }),
-    takeSnapshot: () => {
-      throw new Error('no snapshot is asked for');
-    },
-    installSnapshot: () => {
-      throw new Error('no snapshot is sent');
-    },
+    takeSnapshot: unexpected,
+    installSnapshot: unexpected,
     answer: () => 0,
-    hashKv: async () => {
-      throw new Error('no checksum is asked for');
-    },
+    hashKv: unexpected,
   });
   test.teardown(() => server.stop());
   return server;

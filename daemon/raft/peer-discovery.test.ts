@@ -4,22 +4,19 @@ import { PeerDiscovery } from './peer-discovery.ts';
 
 const url = (host: string): string => `https://${host}:2380`;
 
+const memberAt = (id: number, host: string, locate, seeds: string[] = []) =>
+  new PeerDiscovery({ id, url: url(host), seeds, locate, onChange() {}, logger: createLogger('test', 'silent') });
+
 /** Members 1, 2 and 3 are recorded at a, b and c, and are at `hosts`. Returns where each finds the others after some searches. */
 async function discover(hosts: readonly string[], seeds: Readonly<Record<number, string>> = {}): Promise<string[]> {
+  const locate = async (at: string, own) => {
+    const there = members[hosts.map(url).indexOf(at)];
+    if (there === undefined) throw new Error('no route to host');
+    return there.exchange(own);
+  };
   const members: PeerDiscovery[] = hosts.map((host, index) => {
     const id = index + 1;
-    const member = new PeerDiscovery({
-      id,
-      url: url(host),
-      seeds: seeds[id] === undefined ? [] : [url(seeds[id])],
-      async locate(at, own) {
-        const there = members[hosts.map(url).indexOf(at)];
-        if (there === undefined) throw new Error('no route to host');
-        return there.exchange(own);
-      },
-      onChange() {},
-      logger: createLogger('test', 'silent'),
-    });
+    const member = memberAt(id, host, locate, seeds[id] === undefined ? [] : [url(seeds[id])]);
     const recorded = new Map(['a', 'b', 'c'].map((each, i) => [i + 1, url(each)]));
     recorded.delete(id);
     member.setRecorded(recorded);
@@ -48,17 +45,10 @@ t.test('members find each other', async (t) => {
 
 t.test('a member that starts late is found at the address that another has left', async (t) => {
   const there = new Map([[url('b'), 1n]]);
-  const member = new PeerDiscovery({
-    id: 3,
-    url: url('c'),
-    seeds: [],
-    async locate(at) {
-      const id = there.get(at);
-      if (id === undefined) throw new Error('connection refused');
-      return { id, url: at, peers: [] };
-    },
-    onChange() {},
-    logger: createLogger('test', 'silent'),
+  const member = memberAt(3, 'c', async (at) => {
+    const id = there.get(at);
+    if (id === undefined) throw new Error('connection refused');
+    return { id, url: at, peers: [] };
   });
   t.teardown(() => member.stop());
   const record = (...hosts: string[]) => member.setRecorded(new Map(hosts.map((host, i) => [i + 1, url(host)])));
@@ -72,14 +62,7 @@ t.test('a member that starts late is found at the address that another has left'
 });
 
 t.test('a member with old records can answer those that have joined since', async (t) => {
-  const member = new PeerDiscovery({
-    id: 1,
-    url: url('a'),
-    seeds: [],
-    locate: async (at) => ({ id: 2n, url: at, peers: [{ id: 3n, url: url('c'), peers: [] }] }),
-    onChange() {},
-    logger: createLogger('test', 'silent'),
-  });
+  const member = memberAt(1, 'a', async (at) => ({ id: 2n, url: at, peers: [{ id: 3n, url: url('c'), peers: [] }] }));
   t.teardown(() => member.stop());
   member.setRecorded(new Map([[2, url('b')]]));
   await member.search();

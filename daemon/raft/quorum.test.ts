@@ -3,19 +3,16 @@ import t from 'tap';
 import { jointCommitted, jointVote, majorityCommitted, majorityVote } from './quorum.ts';
 
 const members = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 });
+const someMembers = members.filter((ids) => ids.length > 0);
 const indexes = fc.array(fc.nat(20), { minLength: 10, maxLength: 10 });
 
 t.test('what a majority has committed is acknowledged by a majority, and nothing higher is', async (t) => {
   await fc.assert(
-    fc.property(
-      members.filter((ids) => ids.length > 0),
-      indexes,
-      (ids, acknowledged) => {
-        const committed = majorityCommitted(new Set(ids), (id) => acknowledged[id]!);
-        const holding = (index: number) => ids.filter((id) => acknowledged[id]! >= index).length;
-        return holding(committed) > ids.length / 2 && holding(committed + 1) <= ids.length / 2;
-      },
-    ),
+    fc.property(someMembers, indexes, (ids, acknowledged) => {
+      const committed = majorityCommitted(new Set(ids), (id) => acknowledged[id]!);
+      const holding = (index: number) => ids.filter((id) => acknowledged[id]! >= index).length;
+      return holding(committed) > ids.length / 2 && holding(committed + 1) <= ids.length / 2;
+    }),
   );
   t.pass('holds');
 });
@@ -23,17 +20,13 @@ t.test('what a majority has committed is acknowledged by a majority, and nothing
 t.test('a vote is won or lost exactly when the missing answers cannot change it', async (t) => {
   const answers = fc.array(fc.option(fc.boolean(), { nil: undefined }), { minLength: 10, maxLength: 10 });
   await fc.assert(
-    fc.property(
-      members.filter((ids) => ids.length > 0),
-      answers,
-      (ids, votes) => {
-        const count = (answer: boolean | undefined) => ids.filter((id) => votes[id] === answer).length;
-        const result = majorityVote(new Set(ids), (id) => votes[id]);
-        if (count(true) > ids.length / 2) return result === 'won';
-        if (count(true) + count(undefined) <= ids.length / 2) return result === 'lost';
-        return result === 'pending';
-      },
-    ),
+    fc.property(someMembers, answers, (ids, votes) => {
+      const count = (answer: boolean | undefined) => ids.filter((id) => votes[id] === answer).length;
+      const result = majorityVote(new Set(ids), (id) => votes[id]);
+      if (count(true) > ids.length / 2) return result === 'won';
+      if (count(true) + count(undefined) <= ids.length / 2) return result === 'lost';
+      return result === 'pending';
+    }),
   );
   t.pass('holds');
 });

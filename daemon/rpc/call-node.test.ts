@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
 import { NodeRelease, UpgradeStep, UpgradesService } from '../../proto/generated/balsa/control/v1/upgrades.ts';
 import { apiError } from '../apimachinery/api-error.ts';
@@ -9,6 +7,7 @@ import { nodes, serviceaccounts } from '../apimachinery/types/resources.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
 import { configFromArguments } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { askWitness } from '../node-loss/verdicts/witness.ts';
 import { stalePods } from '../pki/ca-rotation/pods.ts';
 import { loadOrCreatePki } from '../pki/pki.ts';
@@ -56,9 +55,9 @@ async function startAgent(t: Test, answer: (path: string, body: Buffer) => [numb
     if (reply !== undefined) response.writeHead(reply[0]).end(reply[1]);
   });
   t.teardown(() => void server.close());
-  await once(server.listen(0, host), 'listening');
-  const daemonEndpoints = { kubeletEndpoint: { Port: (server.address() as AddressInfo).port } };
-  return { metadata: { name: 'n' }, status: { addresses: [{ type: 'InternalIP', address: host }], daemonEndpoints } };
+  const daemonEndpoints = { kubeletEndpoint: { Port: await listenOnLoopback(server) } };
+  const addresses = [{ type: 'InternalIP', address: host }];
+  return { metadata: { name: 'n' }, spec: {}, status: { addresses, daemonEndpoints } };
 }
 
 t.test('one method reaches both roles, and only a server is told not to pass it on', async (t) => {

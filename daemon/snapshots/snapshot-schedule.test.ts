@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import fs, { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
@@ -9,6 +8,7 @@ import { loadConfig } from '../config/config.ts';
 import { createLogger } from '../lib/logger.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { beforeFileCall, failWith } from '../lib/testing/file-faults.ts';
+import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
 import { startEmbeddedStore } from '../store/embedded/embedded.ts';
 import { decryptSnapshot } from './encrypted-snapshot.ts';
@@ -154,12 +154,11 @@ async function startBucket(t: Test) {
     if (request.method === 'PUT') objects.set(key, body);
     if (request.method === 'DELETE') objects.delete(key);
     return response.end(request.method === 'GET' ? objects.get(key) : undefined);
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  });
   t.teardown(() => server.close().closeAllConnections());
   const etcdS3CredentialsFile = join(dataDir, 'credentials');
   writeFileSync(etcdS3CredentialsFile, 'aws_access_key_id = a\naws_secret_access_key = b\n');
-  const etcdS3Endpoint = `http://127.0.0.1:${server.address().port}`;
+  const etcdS3Endpoint = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   return { bucket, objects, flags: { etcdS3Endpoint, etcdS3Bucket: 'b', etcdS3CredentialsFile } };
 }
 

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { startApiRelay } from './api-relay.ts';
 import { ServerChoice } from './server-choice.ts';
@@ -14,8 +15,7 @@ async function setUp(t) {
   const servers: string[] = [];
   for (const _ of [0, 1]) {
     const listener = createServer((socket) => socket.on('error', () => {}).write(url));
-    await once(listener.listen(0, '127.0.0.1').unref(), 'listening');
-    const url = `https://127.0.0.1:${(listener.address() as AddressInfo).port}`;
+    const url = `https://127.0.0.1:${await listenOnLoopback(listener.unref())}`;
     servers.push(url);
   }
   const clock = new ManualClock();

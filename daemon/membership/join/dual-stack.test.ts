@@ -1,10 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { configFromArguments } from '../../config/config.ts';
 import { writeMembership } from '../../data-directory/membership-file.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { learnDualStackRanges } from './dual-stack.ts';
 import { joinedCluster } from './join-client.ts';
 
@@ -12,13 +10,8 @@ const logger = createLogger('test', 'silent');
 const dual = { podCidr: '10.244.0.0/16,fd00:1::/56', serviceCidr: '10.96.0.0/12,fd00:2::/112' };
 
 /** The ranges that a joined node starts with, after `meanwhile`. */
-async function rangesOf(
-  t: { teardown(handler: () => void): void; same(found: unknown, wanted: unknown, message: string): boolean },
-  flags: string[],
-  meanwhile: (dataDir: string) => void = () => {},
-) {
-  const dataDir = mkdtempSync(join(tmpdir(), 'balsa-ranges-'));
-  t.teardown(() => rmSync(dataDir, { recursive: true }));
+async function rangesOf(t: Test, flags: string[], meanwhile: (dataDir: string) => void = () => {}) {
+  const dataDir = temporaryDirectory(t);
   const given = ['--data-dir', dataDir, '--node-name', 'n1', '--node-ip', '10.9.8.1'];
   const { podCidr, nodeCidrMaskSize, serviceCidr, nodePortRange, clusterDomain, clusterDns } =
     configFromArguments(given);
@@ -31,8 +24,7 @@ async function rangesOf(
     apiServers: ['https://a'],
   });
   meanwhile(dataDir);
-  const start = () => joinedCluster(configFromArguments([...given, ...flags]), logger);
-  const first = await start();
+  const first = await joinedCluster(configFromArguments([...given, ...flags]), logger);
   t.same((await joinedCluster(configFromArguments(given), logger))?.settings, first?.settings, 'it is kept');
   return { podCidr: first?.settings.podCidr, serviceCidr: first?.settings.serviceCidr };
 }

@@ -1,8 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { connect as connectTcp, createServer, Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { connect, createServer as createTlsServer } from 'node:tls';
@@ -12,6 +11,8 @@ import { secrets } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { createLogger } from '../../lib/logger.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { loadOrCreatePki } from '../../pki/pki.ts';
 import { RemovedNodes } from '../../pki/removed-nodes.ts';
 import { startGrpcServer } from '../../transport/grpc/server.ts';
@@ -27,7 +28,7 @@ import { channelBinding, serverProof } from './secret-proof.ts';
 import { readTokenFile } from './token-file.ts';
 
 const logger = createLogger('test', 'silent');
-const directory = mkdtempSync(join(tmpdir(), 'balsa-join-secrets-'));
+const directory = temporaryDirectory(t);
 const host = '127.0.0.1';
 let paths = 0;
 const newPath = () => join(directory, String(paths++));
@@ -61,15 +62,11 @@ const server = await startJoinServer({
   store: { clusterId: 1n, store: { members: async () => [] }, membership: { add: async () => ({ id: 2n }) } },
   logger,
 });
-t.teardown(async () => {
-  await server.stop();
-  rmSync(directory, { recursive: true });
-});
+t.teardown(() => server.stop());
 
-async function listen(t, listener): Promise<number> {
-  await once(listener.listen(0, host), 'listening');
+function listen(t, listener): Promise<number> {
   t.teardown(() => void listener.close());
-  return listener.address().port;
+  return listenOnLoopback(listener);
 }
 
 async function mockServer(t, { path }, unary): Promise<number> {

@@ -1,7 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { JoinAgentRequest, JoinService } from '../../../proto/generated/balsa/join/v1/join.ts';
@@ -15,10 +14,10 @@ import { configFromArguments } from '../../config/config.ts';
 import { readMembership, withMembership, writeMembership } from '../../data-directory/membership-file.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { loadOrCreatePki, readPair } from '../../pki/pki.ts';
 import { RemovedNodes, revokeCertificatesOf } from '../../pki/removed-nodes.ts';
 import { kubeletCertificateMetrics } from '../../pki/testing/kubelet-certificate-metrics.ts';
-import type { RunningStore } from '../../store/embedded/embedded.ts';
 import { checkApiServerIdentity } from '../../transport/tls/api-server-identity.ts';
 import { createCa, createSigningRequest, sign } from '../../transport/tls/certificate.ts';
 import { clockProblem } from './admit-node.ts';
@@ -28,7 +27,7 @@ import { admittedRole } from './bootstrap-tokens.ts';
 import { callJoinServer } from './join-call.ts';
 import { joinedCluster } from './join-client.ts';
 import { startJoinServer } from './join-server.ts';
-import { type MembershipCheck, startMembershipCheck } from './membership-check.ts';
+import { startMembershipCheck } from './membership-check.ts';
 import { caHash, formatToken, parseToken } from './token.ts';
 
 const logger = createLogger('test', 'silent');
@@ -96,8 +95,7 @@ t.test('a request is signed for its key alone', async (t) => {
 });
 
 t.test('an agent joins by its token, once, and is refused what is another’s', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-join-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const serverConfig = configFromArguments([
     ...['--data-dir', join(directory, 'server'), '--node-name', 'n1', '--node-ip', '10.9.8.1'],
     ...['--pod-cidr', '10.50.0.0/16', '--cluster-domain', 'test.local', '--disable', 'dns,proxy'],
@@ -116,12 +114,11 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     pki,
     client,
     removedNodes,
-    store: {
-      store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] },
-    } as unknown as RunningStore,
+    store: { store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] as never } },
     logger,
   });
   t.teardown(() => server.stop());
+  const servers = [`https://127.0.0.1:${server.port}`];
   const token = formatToken({
     id: 'abc123',
     secret: '0123456789abcdef',
@@ -173,12 +170,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   const moved = configFromArguments([...named.slice(0, 4), '--node-ip', '10.9.8.77']);
   t.same(await joinedCluster(moved, logger), { ...joined, nodeIp: '10.9.8.77' }, 'an address is no identity');
 
-  const agent = await openAgentPki({
-    dataDir,
-    nodeName: 'n2',
-    servers: [`https://127.0.0.1:${server.port}`],
-    logger,
-  });
+  const agent = await openAgentPki({ dataDir, nodeName: 'n2', servers, logger });
   const { kubelet, 'kube-proxy': proxy } = agent.pairs;
   const old = { kubelet: kubelet.cert, proxy: proxy.cert };
   let told = 0;
@@ -201,20 +193,18 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   let [answers, connections] = [0, 0];
   const onConnection = (): void => void connections++;
   subscribe('net.server.socket', onConnection);
-  let checkMembership: MembershipCheck;
-  const removal = new Promise<boolean>((resolve) => {
-    checkMembership = startMembershipCheck({
-      pair: kubelet,
-      ca: () => agent.ca,
-      servers: async () => [`https://127.0.0.1:${server.port}`],
-      everyMs: 10,
-      onRanges: () => answers++,
-      onSettings: (values) => Object.assign(settings, values),
-      onRemoved: () => resolve(isRevoked),
-      logger,
-    });
-    t.teardown(() => checkMembership.stop());
+  const removal = Promise.withResolvers<boolean>();
+  const checkMembership = startMembershipCheck({
+    pair: kubelet,
+    ca: () => agent.ca,
+    servers: async () => servers,
+    everyMs: 10,
+    onRanges: () => answers++,
+    onSettings: (values) => Object.assign(settings, values),
+    onRemoved: () => removal.resolve(isRevoked),
+    logger,
   });
+  t.teardown(() => checkMembership.stop());
   await until(() => answers >= 5);
   unsubscribe('net.server.socket', onConnection);
   t.ok(connections > 0 && connections < 5, 'membership checks reuse their connection');
@@ -228,7 +218,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
   const refusal = async () => agent.renew(late).then(() => '', String);
   await until(async () => (await refusal()) !== '');
   t.match(await refusal(), /the node n2 was removed from the cluster/);
-  t.equal(await removal, true, 'the node is told, and not before');
+  t.equal(await removal.promise, true, 'the node is told, and not before');
   await agent.stop();
 
   const ready: Node = {
@@ -239,14 +229,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
       addresses: [{ type: 'InternalIP', address: '10.9.8.3' }],
     },
   };
-  await client.create(nodes, ready);
-  await client.update(
-    nodes,
-    { ...(await client.get(nodes, { name: 'n3' })), status: ready.status ?? {} },
-    {
-      subresource: 'status',
-    },
-  );
+  client.seed(nodes, ready);
   const annotations = { [externalAddressesAnnotation]: '10.9.8.9=203.0.113.9' };
   const metadata = { namespace: 'default', name: 'kubernetes', annotations };
   await client.create(endpointslices, { metadata, addressType: 'IPv4', endpoints: [] });
@@ -284,8 +267,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
 
   const stolen = attempt('n6', '10.9.8.16', token);
   await stolen.join();
-  const target = { servers: [`https://127.0.0.1:${server.port}`] };
-  const renewing = await openAgentPki({ dataDir: stolen.dataDir, nodeName: 'n6', ...target, logger });
+  const renewing = await openAgentPki({ dataDir: stolen.dataDir, nodeName: 'n6', servers, logger });
   t.teardown(() => renewing.stop());
   await informers.stop();
   await revokeCertificatesOf(client, 'n6');

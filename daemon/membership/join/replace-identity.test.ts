@@ -56,10 +56,7 @@ const server = await startJoinServer({
 t.teardown(() => server.stop());
 
 const tokens = {};
-for (const [role, id] of [
-  ['agent', 'agent1'],
-  ['server', 'server'],
-]) {
+for (const [role, id] of Object.entries({ agent: 'agent1', server: 'server' })) {
   const token = { id, secret: '0123456789abcdef', caHash: caHash(new X509Certificate(pki.cas.ca.cert)) };
   await client.create(secrets, tokenSecret(role, token, {}));
   tokens[role] = `--token=${formatToken(token)}`;
@@ -67,23 +64,16 @@ for (const [role, id] of [
 
 const configOf = (flags: string[]) => configFromArguments([`--join=127.0.0.1:${server.port}`, ...flags]);
 
-async function setReady(n: number, status: string) {
-  const node = await client
-    .get(nodes, { name: `n${n}` })
-    .catch(() => client.create(nodes, { metadata: { name: `n${n}` } }));
+function setReady(n: number, status: string) {
   const addresses = [{ type: 'InternalIP', address: `10.9.8.${n}` }];
-  await client.update(
-    nodes,
-    { ...node, status: { conditions: [{ type: 'Ready', status }], addresses } },
-    { subresource: 'status' },
-  );
+  client.seed(nodes, { metadata: { name: `n${n}` }, status: { conditions: [{ type: 'Ready', status }], addresses } });
 }
 
 /** An agent that has joined, and is Ready. */
 async function agent(n: number) {
   const flags = flagsOf(`n${n}`, n);
   await joinedCluster(configOf([...flags, tokens.agent]), logger);
-  await setReady(n, 'True');
+  setReady(n, 'True');
   return { flags, at: (path = '') => join(root, `n${n}`, path) };
 }
 
@@ -121,7 +111,7 @@ t.test('an agent whose certificates expired long ago comes back with its files',
   mkdirSync(at('local-path'));
   for (const path of ['pki/registry.crt', 'local-path/data']) writeFileSync(at(path), 'mine');
   await t.rejects(openCertificates(2), /too long ago to be renewed: run balsad rejoin/);
-  await setReady(2, 'Unknown');
+  setReady(2, 'Unknown');
   const keptIn = await rejoin([...flags, tokens.agent]);
   await (await openCertificates(2)).stop();
   t.equal(readFileSync(join(keptIn, 'pki/kubelet.crt'), 'utf8'), cert);
@@ -173,7 +163,7 @@ t.test("without the node's key, its name takes a server token, and the old certi
   const { flags, at } = await agent(11);
   const certificate = () => readFileSync(at('pki/kubelet.crt'), 'utf8');
   const old = certificate();
-  await setReady(11, 'Unknown');
+  setReady(11, 'Unknown');
   writeFileSync(at('pki/kubelet.key'), '');
   await t.rejects(rejoin([...flags, tokens.agent]), /has no key of it.*--role server.*balsactl node remove n11/);
   t.notOk(await isRevoked('n11', old));

@@ -7,10 +7,23 @@ import { removeNode } from './node-removal.ts';
 
 const ownerReferences = [{ apiVersion: 'example.org/v1', kind: 'Database', name: 'db', uid: 'db', controller: true }];
 
+/** The nodes a and b, of which b is silent. */
+function clusterWithLostNode(...conditions): FakeClient {
+  const client = new FakeClient();
+  const status = { conditions: [{ type: 'Ready', status: 'Unknown' }, ...conditions] };
+  client.seed(nodes, node('a'), { ...node('b'), status });
+  return client;
+}
+
+function removeB(client: FakeClient, request = {}) {
+  const removal = { client, store: { store: { members: async () => [] } }, ownName: 'a' };
+  const administrator = { name: 'admin', groups: ['system:masters'] };
+  return removeNode(removal, administrator, { node: 'b', ...request }, new AbortController().signal);
+}
+
 /** Tries to remove the lost node b, which has the volume of the database's first instance. */
 function removeLostNode(nodesOfInstances: string): Promise<unknown> {
-  const client = new FakeClient();
-  client.seed(nodes, node('a'), { ...node('b'), status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
+  const client = clusterWithLostNode();
   for (const nodeName of nodesOfInstances) {
     const name = `db-${nodeName}`;
     const claimRef = { namespace: 'default', name, uid: name };
@@ -20,15 +33,7 @@ function removeLostNode(nodesOfInstances: string): Promise<unknown> {
     const place = { volume: `pvc-${name}`, node: nodeName, path: `/v/pvc-${name}_default_${name}` };
     client.seed(persistentvolumes, localPathObject(place, { claimRef: { ...claimRef, uid: claim!.metadata.uid } }));
   }
-
-  const removal = { client, store: { store: { members: async () => [] } }, ownName: 'a' };
-  const administrator = { name: 'admin', groups: ['system:masters'] };
-  return removeNode(
-    removal,
-    administrator,
-    { node: 'b', refuseWithVolumes: true },
-    new AbortController().signal,
-  ).next();
+  return removeB(client, { refuseWithVolumes: true }).next();
 }
 
 t.test("the refusal offers a backup only if no other instance may have the volume's data", async (t) => {
@@ -38,18 +43,9 @@ t.test("the refusal offers a backup only if no other instance may have the volum
 
 /** Returns the pods that are left after the removal of the node b, whose heartbeats have stopped for `reason`. */
 async function podsAfterRemoval(reason: string): Promise<string[]> {
-  const client = new FakeClient();
-  const conditions = [
-    { type: 'Ready', status: 'Unknown' },
-    { type: 'HeartbeatLost', status: 'True', reason },
-  ];
-  client.seed(nodes, node('a'), { ...node('b'), status: { conditions } });
+  const client = clusterWithLostNode({ type: 'HeartbeatLost', status: 'True', reason });
   client.seed(pods, ...['a', 'b'].map((nodeName) => pod(`on-${nodeName}`, { nodeName }, { ownerReferences })));
-
-  const removal = { client, store: { store: { members: async () => [] } }, ownName: 'a' };
-  const administrator = { name: 'admin', groups: ['system:masters'] };
-  for await (const { text } of removeNode(removal, administrator, { node: 'b' }, new AbortController().signal))
-    t.comment(text);
+  for await (const { text } of removeB(client)) t.comment(text);
   return (await client.list(pods)).items.map(({ metadata }) => metadata.name);
 }
 
@@ -63,12 +59,8 @@ t.test('the pods of a machine that may still run are left to the garbage collect
 });
 
 t.test('a Node that outlasts its deletion is not called deleted', async (t) => {
-  const client = new FakeClient();
-  client.seed(nodes, node('a'), { ...node('b'), status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
+  const client = clusterWithLostNode();
   client.delete = async () => {};
-
-  const removal = { client, store: { store: { members: async () => [] } }, ownName: 'a' };
-  const administrator = { name: 'admin', groups: ['system:masters'] };
-  const steps = await Array.fromAsync(removeNode(removal, administrator, { node: 'b' }, new AbortController().signal));
+  const steps = await Array.fromAsync(removeB(client));
   t.match(steps.at(-1).text, /^its Node object is still there: see its finalizers/);
 });

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
@@ -6,6 +5,7 @@ import t from 'tap';
 import { configFromArguments } from '../../config/config.ts';
 import { clusterOptionsOf } from '../../config/restored-options.ts';
 import { s3BucketUrl } from '../../config/s3-options.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { Bucket } from './bucket.ts';
 import { readCredentials } from './credentials.ts';
 import { onDemandObjectName, scheduledObjectName } from './object-names.ts';
@@ -81,10 +81,9 @@ t.test('a server that misbehaves', async (t) => {
     requests.push(request.method ?? '');
     signature = request.headers.authorization ?? '';
     request.resume().on('end', () => answer(request, response));
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  });
   t.teardown(() => server.close().closeAllConnections());
-  const endpoint = `http://127.0.0.1:${server.address().port}`;
+  const endpoint = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   const bucket = new Bucket(configAt(endpoint, '--etcd-s3-region=eu-west-9'));
 
   await t.rejects(new Bucket(configAt(endpoint, '--etcd-s3-timeout=50ms')).list(), /no progress for 0.05 s/);

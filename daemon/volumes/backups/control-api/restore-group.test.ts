@@ -1,5 +1,6 @@
 import t from 'tap';
 import { VolumeBackup } from '../../../../proto/generated/balsa/control/v1/backups.ts';
+import { node } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { localPathObject } from '../../directories/rules/volume.ts';
@@ -12,10 +13,7 @@ const names = ['table', 'wal'];
 
 function setUp() {
   const client = new FakeClient();
-  client.seed(nodes, {
-    metadata: { name: 'a' },
-    status: { conditions: [{ type: 'Ready', status: 'True' }] },
-  });
+  client.seed(nodes, node('a'));
   for (const name of names) {
     const metadata = { namespace, name, uid: name };
     client.seed(persistentvolumeclaims, { metadata, spec: { volumeName: name } });

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { pod } from '../../../apimachinery/testing/objects.ts';
+import { node, pod } from '../../../apimachinery/testing/objects.ts';
 import { nodes, persistentvolumeclaims, persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../../client/testing/fake-client.ts';
 import { freeSpaceAnnotation } from '../../directories/rules/free-space.ts';
@@ -16,10 +16,7 @@ const backup = { id: 'backup', time: new Date(0), usedBytes: '1000', origin: '' 
 function setUp() {
   const client = new FakeClient();
   const disks = JSON.stringify([{ directories: ['/a'], freeBytes: 2 ** 20 }]);
-  client.seed(nodes, {
-    metadata: { name: 'a', annotations: { [freeSpaceAnnotation]: disks } },
-    status: { conditions: [{ type: 'Ready', status: 'True' }] },
-  });
+  client.seed(nodes, node('a', { annotations: { [freeSpaceAnnotation]: disks } }));
   const claimOf = (name: string) => ({ metadata: { namespace, name, uid: name }, spec: { volumeName: 'pvc-1' } });
   client.seed(persistentvolumeclaims, claimOf('data'), claimOf('other'));
   const local = { volume: 'pvc-1', node: 'a', path: '/a/pvc-1_default_data' };

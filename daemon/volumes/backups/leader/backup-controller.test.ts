@@ -93,20 +93,13 @@ class Lab {
       ...overrides,
     };
     const { client, clock, config } = this;
-    this.informers = createSharedInformers(client, logger, { clock: new ManualClock() });
+    const informers = createSharedInformers(client, logger, { clock: new ManualClock() });
+    this.informers = informers;
     const events = {
       event: (object, _, reason) => this.events.push(`${object.metadata?.name ?? object.name} ${reason}`),
     };
-    this.controller = new BackupController({
-      config,
-      actions,
-      client,
-      informers: this.informers,
-      events,
-      clock,
-      logger,
-    });
-    await this.informers.start();
+    this.controller = new BackupController({ config, actions, client, informers, events, clock, logger });
+    await informers.start();
     await this.pass();
   }
 
@@ -168,9 +161,14 @@ class Lab {
   }
 }
 
-t.test('a round backs up one volume at a time on each node, then saves the snapshot, prunes and checks', async (t) => {
-  const lab = new Lab(t, { a: 'n1', b: 'n1', c: 'n2' });
+async function startLab(t, volumes, text?) {
+  const lab = new Lab(t, volumes, text);
   await lab.start();
+  return lab;
+}
+
+t.test('a round backs up one volume at a time on each node, then saves the snapshot, prunes and checks', async (t) => {
+  const lab = await startLab(t, { a: 'n1', b: 'n1', c: 'n2' });
   const [first, ...others] = await lab.running();
   t.same(others, ['c']);
   await lab.changeLeader();
@@ -217,8 +215,7 @@ t.test('claims opt out, and a new one waits for the next round', async (t) => {
 });
 
 t.test('a failed backup is shown, holds up no other, and is retried with back-off', async (t) => {
-  const lab = new Lab(t, { a: 'n1', b: 'n1' });
-  await lab.start();
+  const lab = await startLab(t, { a: 'n1', b: 'n1' });
   const [bad] = await lab.running();
   await lab.finish(bad, { error: 'EIO' });
   t.equal((await lab.finishAll()).length, 1);
@@ -256,8 +253,7 @@ t.test('a dead node and a missing volume are reported, and backed up once they a
 });
 
 t.test('a backup that hangs becomes overdue, and holds up nothing else', async (t) => {
-  const lab = new Lab(t, { a: 'n1', b: 'n1' });
-  await lab.start();
+  const lab = await startLab(t, { a: 'n1', b: 'n1' });
   const [hung] = await lab.running();
   await lab.pass(10 * minute);
   t.same(await lab.running(), ['a', 'b']);
@@ -273,8 +269,7 @@ t.test('a backup that hangs becomes overdue, and holds up nothing else', async (
 });
 
 t.test('after a week without power, a backup has its usual time before it is overdue', async (t) => {
-  const lab = new Lab(t, { a: 'n1' });
-  await lab.start();
+  const lab = await startLab(t, { a: 'n1' });
   await lab.finishAll();
   await lab.stop();
   lab.offsetMs += 7 * 24 * 60 * minute;
@@ -326,8 +321,7 @@ t.test("a user's backup holds up no scheduled one, and stands in for none", asyn
 });
 
 t.test('pruning learns of restores, of claims that wait for one, and of last backups', async (t) => {
-  const lab = new Lab(t, { a: 'n1' });
-  await lab.start();
+  const lab = await startLab(t, { a: 'n1' });
   const { id } = operationOf(await lab.client.get(persistentvolumes, { name: 'a' }));
   await lab.finish('a');
   await requestOperation(lab.client, 'a', { type: 'Restore', orderedBy: 'user', backup: 'in-place' });
@@ -355,8 +349,7 @@ t.test('a volume that cannot be written harms only itself', async (t) => {
 });
 
 t.test('a clock that jumps costs one round at most', async (t) => {
-  const lab = new Lab(t, { a: 'n1' }, "schedule: 'TZ=UTC 0 * * * *'");
-  await lab.start();
+  const lab = await startLab(t, { a: 'n1' }, "schedule: 'TZ=UTC 0 * * * *'");
   await lab.finishAll();
   for (const [offsetMs, rounds] of [
     [-30 * second, 0],
@@ -374,8 +367,7 @@ t.test('a clock that jumps costs one round at most', async (t) => {
 });
 
 t.test('a repository that is gone is not created again without an order', async (t) => {
-  const lab = new Lab(t, { a: 'n1' });
-  await lab.start();
+  const lab = await startLab(t, { a: 'n1' });
   await lab.finishAll();
   lab.repository = undefined;
   await lab.changeLeader();
@@ -560,8 +552,7 @@ t.test('status names a live copy and a claim that cannot be backed up, until the
 });
 
 t.test('an emptied volume stays in status after further backups and a change of leader', async (t) => {
-  const lab = new Lab(t, { db: 'n1' });
-  await lab.start();
+  const lab = await startLab(t, { db: 'n1' });
   const lastFull = { id: '1a2b3c4d', operation: 'full' };
   await changeVolume(lab.client, 'db', (volume) => withContents(volume, { lastFull }));
   await lab.finishAll();
@@ -576,8 +567,7 @@ t.test('an emptied volume stays in status after further backups and a change of 
 const messageOf = (lab, row) => backupStatuses(lab.controller.report()).find(({ name }) => name === row)?.message;
 
 t.test('a restore is tested after each run until a volume has been restored, and then each week', async (t) => {
-  const lab = new Lab(t, {});
-  await lab.start();
+  const lab = await startLab(t, {});
   t.same([lab.restoreTurns, messageOf(lab, 'restore')], [[0], undefined], 'with no backup, nothing is proved');
   lab.restoreResult = { restored: { backup: '1a2b3c4d', claim: 'ns/a' } };
   await lab.pass(hour);

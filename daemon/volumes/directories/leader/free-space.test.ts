@@ -1,4 +1,5 @@
 import t from 'tap';
+import { claim, delayedClass } from '../../../apimachinery/testing/storage-objects.ts';
 import {
   nodes,
   persistentvolumeclaims,
@@ -9,12 +10,7 @@ import { selectedNode } from '../../../apimachinery/volume-match.ts';
 import { TestCluster } from '../../../controllers/testing/test-cluster.ts';
 import { classPathsAnnotation, freeSpaceAnnotation } from '../rules/free-space.ts';
 
-const localClass = (name: string, parameters: object) => ({
-  metadata: { name },
-  provisioner: 'balsa.io/local-path',
-  volumeBindingMode: 'WaitForFirstConsumer',
-  parameters,
-});
+const localClass = (name: string, parameters) => delayedClass(name, { provisioner: 'balsa.io/local-path', parameters });
 
 async function start(t) {
   const cluster = new TestCluster({ controllers: ['persistentvolume-binder-controller'] });
@@ -43,11 +39,9 @@ t.test('nodes that report their room learn the path of each class', async (t) =>
 
 t.test('an enforced claim for a node without room is handed back to the scheduler', async (t) => {
   const cluster = await start(t);
-  for (const [name, storage] of Object.entries({ large: '2Gi', small: '100Mi' }))
-    await cluster.client.create(persistentvolumeclaims, {
-      metadata: { namespace: 'default', name, annotations: { [selectedNode]: 'new' } },
-      spec: { storageClassName: 'firm', accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
-    });
+  const metadata = { annotations: { [selectedNode]: 'new' } };
+  for (const [name, size] of Object.entries({ large: '2Gi', small: '100Mi' }))
+    await cluster.client.create(persistentvolumeclaims, claim(name, { storageClassName: 'firm', size }, metadata));
   await cluster.advance(1);
   const selected = (await cluster.all(persistentvolumeclaims)).map(
     ({ metadata }) => metadata.annotations[selectedNode],

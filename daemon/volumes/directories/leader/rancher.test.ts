@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import t from 'tap';
+import { claim as claimOf, delayedClass } from '../../../apimachinery/testing/storage-objects.ts';
 import {
   configmaps,
   deployments,
@@ -18,12 +19,7 @@ async function start(t, options: object = { k3sNames: true }) {
   const cluster = new TestCluster({ controllers, localPathDirectory: '/default', ...options });
   const classes = { plain: {}, ssd: { nodePath: '/ssd', pathPattern: '{{ .PVC.Name }}' } };
   for (const [name, parameters] of Object.entries(classes))
-    cluster.client.seed(storageclasses, {
-      metadata: { name },
-      provisioner: rancher,
-      volumeBindingMode: 'WaitForFirstConsumer',
-      parameters,
-    });
+    cluster.client.seed(storageclasses, delayedClass(name, { provisioner: rancher, parameters }));
   await cluster.start();
   t.teardown(() => cluster.stop());
   /** The claim's provisioner, and the directory that holds its volume. */
@@ -34,10 +30,8 @@ async function start(t, options: object = { k3sNames: true }) {
     return [metadata.annotations[storageProvisioner], volume && dirname(volume.spec.hostPath.path)];
   };
   const claim = async (name: string, storageClassName = 'plain', node = 'a') => {
-    await cluster.client.create(persistentvolumeclaims, {
-      metadata: { namespace: 'default', name, annotations: { [selectedNode]: node } },
-      spec: { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
-    });
+    const annotations = { [selectedNode]: node };
+    await cluster.client.create(persistentvolumeclaims, claimOf(name, { storageClassName }, { annotations }));
     return outcome(name);
   };
   return { cluster, claim, outcome, events: async () => (await cluster.eventTexts()).join('\n') };
@@ -106,12 +100,8 @@ t.test("a user's Deployment that looks like the provisioner takes no claim", asy
 t.test("a node that the claim's user has selected must be in the class's allowedTopologies", async (t) => {
   const { cluster, claim, events } = await start(t);
   for (const name of ['a', 'b']) await cluster.client.create(nodes, { metadata: { name, labels: { disk: name } } });
-  await cluster.client.create(storageclasses, {
-    metadata: { name: 'on-a' },
-    provisioner: balsa,
-    volumeBindingMode: 'WaitForFirstConsumer',
-    allowedTopologies: [{ matchLabelExpressions: [{ key: 'disk', values: ['a'] }] }],
-  });
+  const allowedTopologies = [{ matchLabelExpressions: [{ key: 'disk', values: ['a'] }] }];
+  await cluster.client.create(storageclasses, delayedClass('on-a', { provisioner: balsa, allowedTopologies }));
   await cluster.advance(1);
   t.same(await claim('allowed', 'on-a', 'a'), [balsa, '/default']);
   t.same(await claim('elsewhere', 'on-a', 'b'), [balsa, undefined]);

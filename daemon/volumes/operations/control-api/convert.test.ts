@@ -1,29 +1,17 @@
 import t from 'tap';
 import { ConvertRequest } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
-import { startTestingServer } from '../../../api/testing/server.ts';
-import {
-  nodes,
-  persistentvolumeclaims,
-  persistentvolumes,
-  serviceaccounts,
-} from '../../../apimachinery/types/resources.ts';
-import { operationOf, withoutOperation } from '../rules/operation.ts';
+import { nodes, persistentvolumeclaims } from '../../../apimachinery/types/resources.ts';
+import { withoutOperation } from '../rules/operation.ts';
 import { changeVolume, requestOperation } from '../rules/operation-writes.ts';
 import { requestConversion } from './convert.ts';
-import { objectMakers } from './testing/objects.ts';
+import { administrator, startVolumeApi } from './testing/objects.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
-const administrator = { name: 'test', groups: ['system:masters'] };
-const client = server.api.clientFor(administrator);
+const { client, addNode, addClaim, addPod, operationOn } = await startVolumeApi(t);
 const namespace = 'default';
-const { addNode, addClaim, addPod } = objectMakers(client);
-await client.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
 await addNode('a');
 
 const convert = (claim: string, fields: Partial<ConvertRequest> = {}, caller = administrator) =>
   requestConversion(client, caller, ConvertRequest.create({ claim, ...fields }));
-const operationOn = async (claim: string) => operationOf(await client.get(persistentvolumes, { name: `pvc-${claim}` }));
 const merge = { type: 'merge' } as const;
 
 t.test('the claims that are backed up together are converted together', async (t) => {

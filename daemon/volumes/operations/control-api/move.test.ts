@@ -1,19 +1,11 @@
 import t from 'tap';
-import { startTestingServer } from '../../../api/testing/server.ts';
-import { persistentvolumes, serviceaccounts, storageclasses } from '../../../apimachinery/types/resources.ts';
-import { operationOf } from '../rules/operation.ts';
+import { storageclasses } from '../../../apimachinery/types/resources.ts';
 import { requestMoves } from './move.ts';
-import { objectMakers } from './testing/objects.ts';
+import { administrator, startVolumeApi } from './testing/objects.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
-const administrator = { name: 'test', groups: ['system:masters'] };
-const client = server.api.clientFor(administrator);
+const { client, addNode, addClaim, addPod, operationOn } = await startVolumeApi(t);
 const namespace = 'default';
 const hostname = 'kubernetes.io/hostname';
-await client.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
-
-const { addNode, addClaim, addPod } = objectMakers(client);
 
 const move = (claims: string[], node = 'b', options = {}, caller = administrator) =>
   requestMoves(
@@ -23,7 +15,6 @@ const move = (claims: string[], node = 'b', options = {}, caller = administrator
     node,
     options,
   );
-const operationOn = async (claim: string) => operationOf(await client.get(persistentvolumes, { name: `pvc-${claim}` }));
 
 await Promise.all([addNode('a'), addNode('b'), addClaim('idle')]);
 

@@ -1,27 +1,18 @@
 import t, { type Test } from 'tap';
-import { startTestingServer } from '../../../api/testing/server.ts';
-import { pod } from '../../../apimachinery/testing/objects.ts';
-import {
-  nodes,
-  persistentvolumes,
-  poddisruptionbudgets,
-  pods,
-  serviceaccounts,
-} from '../../../apimachinery/types/resources.ts';
+import { node, pod } from '../../../apimachinery/testing/objects.ts';
+import { nodes, persistentvolumes, poddisruptionbudgets, pods } from '../../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../../client/shared-informers.ts';
 import { createLogger } from '../../../lib/logger.ts';
 import { eventually } from '../../../lib/testing/eventually.ts';
 import { ManualClock } from '../../../lib/testing/manual-clock.ts';
 import { generationOf, localPathObject, localPathOf } from '../../directories/rules/volume.ts';
+import { startVolumeApi } from '../control-api/testing/objects.ts';
 import { blockingOperationOf, operationOf, outcomesOf } from '../rules/operation.ts';
 import { changeVolume, failed, requestOperation, withOperation } from '../rules/operation-writes.ts';
 import { cloneSteps } from './copy/clone-steps.ts';
 import { VolumeOperationController } from './operation-controller.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
-const client = server.api.clientFor({ name: 'test', groups: ['system:masters'] });
-await client.create(serviceaccounts, { metadata: { namespace: 'default', name: 'default' } });
+const { server, client } = await startVolumeApi(t);
 const logger = createLogger('test', 'silent');
 const place = (volume: string, node: string) => ({ volume, node, path: `/${node}/${volume}_default_${volume}` });
 const read = (name: string) => client.get(persistentvolumes, { name });
@@ -33,8 +24,14 @@ async function boundVolume(name: string) {
   await setPhase(name, 'Bound');
 }
 
+const asStatus = { type: 'merge', subresource: 'status' } as const;
 const setPhase = (name: string, phase: string) =>
-  client.patch(persistentvolumes, { name }, { status: { phase } }, { type: 'merge', subresource: 'status' });
+  client.patch(persistentvolumes, { name }, { status: { phase } }, asStatus);
+
+function setReadiness(name: string, status: string) {
+  const running = { phase: 'Running', conditions: [{ type: 'Ready', status }] };
+  return client.patch(pods, { namespace: 'default', name }, { status: running }, asStatus);
+}
 
 const move = (name: string, more = {}) =>
   requestOperation(client, name, { type: 'Move', orderedBy: 'test', target: place(name, 'b'), ...more });
@@ -170,13 +167,7 @@ await t.test('a pod without a controller, or one that its budget protects, keeps
   await move('bare');
   t.match((await outcome('bare')).error, /no controller would create pod default\/bare/);
   await user('protected', true);
-  const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
-  await client.patch(
-    pods,
-    { namespace: 'default', name: 'protected' },
-    { status },
-    { type: 'merge', subresource: 'status' },
-  );
+  await setReadiness('protected', 'True');
   const budget = { metadata: { namespace: 'default', name: 'all' }, spec: { maxUnavailable: 0, selector: {} } };
   await client.create(poddisruptionbudgets, budget);
   await move('protected');
@@ -192,14 +183,13 @@ await t.test('a clone does not follow its original to another namespace', async 
 });
 
 await t.test('a node reads a volume only while it takes part, and cannot write an order', async (t) => {
-  const node = server.api.clientFor({ name: 'system:node:b', groups: ['system:nodes'] });
+  const kubelet = server.api.clientFor({ name: 'system:node:b', groups: ['system:nodes'] });
   await boundVolume('private');
-  await t.rejects(node.get(persistentvolumes, { name: 'private' }), { code: 403 });
+  await t.rejects(kubelet.get(persistentvolumes, { name: 'private' }), { code: 403 });
   await move('private');
-  await eventually('the read', () => node.get(persistentvolumes, { name: 'private' }));
+  await eventually('the read', () => kubelet.get(persistentvolumes, { name: 'private' }));
   const { annotations } = (await read('private')).metadata;
-  const asStatus = { type: 'merge', subresource: 'status' };
-  await t.rejects(node.patch(persistentvolumes, { name: 'moved' }, { metadata: { annotations } }, asStatus), {
+  await t.rejects(kubelet.patch(persistentvolumes, { name: 'moved' }, { metadata: { annotations } }, asStatus), {
     code: 403,
   });
 });
@@ -207,10 +197,7 @@ await t.test('a node reads a volume only while it takes part, and cannot write a
 await t.test('a node that was given up keeps its volume only if it answers', async (t) => {
   await boundVolume('given-up');
   await user('given-up', false);
-  await client.create(nodes, {
-    metadata: { name: 'a' },
-    status: { conditions: [{ type: 'Ready', status: 'True' }] },
-  });
+  await client.create(nodes, node('a'));
   let source = () => ({ state: 'Failed', error: 'has the volume' });
   const { outcome } = await lead(t, (call, volume) =>
     volume === 'given-up' && call.startsWith('a:') ? source() : undefined,
@@ -232,13 +219,7 @@ await t.test("a restore stops a broken application's pod, whatever its budget sa
   const { outcome } = await lead(t);
   await boundVolume('broken');
   await user('broken', true);
-  const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] };
-  await client.patch(
-    pods,
-    { namespace: 'default', name: 'broken' },
-    { status },
-    { type: 'merge', subresource: 'status' },
-  );
+  await setReadiness('broken', 'False');
   await requestOperation(client, 'broken', { type: 'Restore', orderedBy: 'test', backup: 'backup' });
   t.equal((await outcome('broken', 60_000)).error, undefined);
 });

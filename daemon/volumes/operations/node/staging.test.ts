@@ -65,6 +65,7 @@ async function staged(t: Test, type: 'Move' | 'Restore') {
     const options = { client, nodeName, dataDir, logger: createLogger('test', 'silent') };
     const localPaths = new LocalPathGuard(options);
     const kubelet = { ...options, localPaths, runtime: { listContainers: async () => [] } };
+    const host = { kubelet, workers: { all: [], wakeAll() {} }, nodeName, dataDir };
     const local = { volume: name, node: nodeName, path: join(dataDir, 'local-path', `${name}_default_data`) };
     return {
       local,
@@ -74,17 +75,7 @@ async function staged(t: Test, type: 'Move' | 'Restore') {
       leftovers: () => readdirSync(join(dataDir, 'local-path/.balsa-operations')),
       async run(job, signal = new AbortController().signal) {
         const volume = await read();
-        const workers = { all: [], wakeAll() {} };
-        return job({
-          kubelet,
-          workers,
-          nodeName,
-          dataDir,
-          volume,
-          operation: operationOf(volume),
-          signal,
-          report() {},
-        });
+        return job({ ...host, volume, operation: operationOf(volume), signal, report() {} });
       },
     };
   });
@@ -99,22 +90,14 @@ async function staged(t: Test, type: 'Move' | 'Restore') {
   writeFileSync(join(await target.run(openStaging), 'table'), 'new');
   await target.run(closeStaging);
   const change = (how) => changeVolume(client, name, (volume) => how(volume, operationOf(volume)));
-  const goTo = (step: string) => change((volume, operation) => withOperation(volume, { ...operation, step }));
+  const amend = (fields: object) => change((volume, operation) => withOperation(volume, { ...operation, ...fields }));
+  const goTo = (step: string) => amend({ step });
   await goTo('Stop');
   await a.run(fenceSource);
   await goTo('Install');
   const commit = () => change(committed).then(() => goTo('CleanUp'));
-  const amend = (fields: object) => change((volume, operation) => withOperation(volume, { ...operation, ...fields }));
-  return {
-    a,
-    b,
-    target,
-    before,
-    goTo,
-    amend,
-    commit,
-    end: () => change((volume, operation) => finished(volume, operation)),
-  };
+  const end = () => change((volume, operation) => finished(volume, operation));
+  return { a, b, target, before, goTo, amend, commit, end };
 }
 
 for (const type of ['Move', 'Restore'] as const) {

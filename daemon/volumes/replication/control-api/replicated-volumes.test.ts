@@ -1,8 +1,7 @@
 // The commands on replicated volumes, with the real API and leader. The nodes finish every job at once, unless a test holds it.
 import t from 'tap';
 import { ConvertRequest, CopyRequest } from '../../../../proto/generated/balsa/control/v1/volumes.ts';
-import { startTestingServer } from '../../../api/testing/server.ts';
-import { persistentvolumes, pods, serviceaccounts } from '../../../apimachinery/types/resources.ts';
+import { persistentvolumes, pods } from '../../../apimachinery/types/resources.ts';
 import { createSharedInformers } from '../../../client/shared-informers.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { createLogger } from '../../../lib/logger.ts';
@@ -11,7 +10,7 @@ import { generationOf, localPathOf } from '../../directories/rules/volume.ts';
 import { setReplicas } from '../../operations/control-api/convert.ts';
 import { requestMoves } from '../../operations/control-api/move.ts';
 import { cancelOperation } from '../../operations/control-api/operations.ts';
-import { objectMakers } from '../../operations/control-api/testing/objects.ts';
+import { startVolumeApi } from '../../operations/control-api/testing/objects.ts';
 import { VolumeOperationController } from '../../operations/leader/operation-controller.ts';
 import type { StepAction } from '../../operations/leader/step-context.ts';
 import { blockingOperationOf, operationOf, outcomesOf } from '../../operations/rules/operation.ts';
@@ -25,12 +24,9 @@ import { copyReportPrefix } from '../rules/report.ts';
 import { afterTransition } from '../rules/transitions.ts';
 import { discardCopy, useCopy } from './copies.ts';
 
-const server = await startTestingServer();
 const caller = { name: 'system:apiserver', groups: ['system:masters'] };
-const client = server.api.clientFor(caller);
+const { client, addNode, addClaim, addPod } = await startVolumeApi(t, caller);
 const namespace = 'default';
-const { addNode, addClaim, addPod } = objectMakers(client);
-await client.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
 await Promise.all([
   addNode('a'),
   addNode('down', { ready: 'False' }),
@@ -61,7 +57,6 @@ await informers.start();
 t.teardown(async () => {
   await controller.stop();
   await informers.stop();
-  await server.stop();
 });
 
 const read = (claim: string) => client.get(persistentvolumes, { name: `pvc-${claim}` });

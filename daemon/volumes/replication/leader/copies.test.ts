@@ -24,8 +24,10 @@ import { freeSpace, ReplicatingCluster, verdict } from './testing/replicating-cl
 async function start(
   t: Test,
   states: Record<string, CopyState>,
-  cluster = new ReplicatingCluster(),
+  given?: Record<string, NodeFields>,
+  controllers?: string[],
 ): Promise<ReplicatingCluster> {
+  const cluster = new ReplicatingCluster(given, controllers);
   for (const name of ['data', 'wal']) cluster.seedVolume(name, states);
   cluster.seedPod(['data', 'wal']);
   t.teardown(() => cluster.stop());
@@ -35,6 +37,9 @@ async function start(
 
 const secondNodes = (cluster: ReplicatingCluster) =>
   Promise.all(['data', 'wal'].map(async (name) => (await cluster.record(name)).copies[1]?.node));
+const asStatus = { type: 'merge', subresource: 'status' } as const;
+const withBinder = ['persistentvolume-binder-controller'];
+const full = (name: string) => ({ annotations: freeSpace(name, 0) });
 const zone = { labels: { 'topology.kubernetes.io/zone': 'one' } };
 const withoutDrbd = { annotations: { [drbdAnnotation]: 'install the module' } };
 
@@ -90,7 +95,6 @@ t.test("a pod's claims with different standbys are named, and brought together",
 });
 
 t.test('two lasting warnings of one volume are each sent once', async (t) => {
-  const full = (name) => ({ annotations: freeSpace(name, 0) });
   const cluster = new ReplicatingCluster({ a: {}, b: full('b'), c: full('c') });
   await startApart(t, cluster);
   await cluster.setConditions('a', verdict('MachineUnreachable'));
@@ -100,7 +104,6 @@ t.test('two lasting warnings of one volume are each sent once', async (t) => {
 });
 
 t.test('different standbys meet on the node that has room, and stay while neither has', async (t) => {
-  const full = (name) => ({ annotations: freeSpace(name, 0) });
   const cluster = new ReplicatingCluster({ a: {}, b: full('b'), c: full('c') });
   const about = await startApart(t, cluster);
   t.match(await about('wal'), { misplaced: { isMoving: false }, obstacle: undefined });
@@ -134,16 +137,12 @@ const drawbacks: Record<string, NodeFields> = {
 };
 for (const [drawback, b] of Object.entries(drawbacks))
   t.test(`a node that ${drawback} is passed over`, async (t) => {
-    const cluster = await start(t, { a: 'Seed' }, new ReplicatingCluster({ a: zone, b, c: {} }));
+    const cluster = await start(t, { a: 'Seed' }, { a: zone, b, c: {} });
     t.same(await secondNodes(cluster), ['c', 'c']);
   });
 
 t.test('a copy waits for space, and counts the copies that are not made yet', async (t) => {
-  const cluster = await start(
-    t,
-    { a: 'Seed' },
-    new ReplicatingCluster({ a: {}, b: { annotations: freeSpace('b', 2) } }),
-  );
+  const cluster = await start(t, { a: 'Seed' }, { a: {}, b: { annotations: freeSpace('b', 2) } });
   t.same(await secondNodes(cluster), ['b', undefined]);
   t.match(cluster.events.join(), /NotProtected .*node b has too little free space in \/b/);
   await cluster.patchNode('b', { metadata: { annotations: freeSpace('b', 5) } });
@@ -164,7 +163,7 @@ t.test('a copy that stays away is rebuilt, and kept', async (t) => {
 });
 
 t.test('a copy that stays away, and that no node can replace, is overdue until it catches up', async (t) => {
-  const cluster = await start(t, { a: 'Current', b: 'Outdated' }, new ReplicatingCluster({ a: {}, b: {} }));
+  const cluster = await start(t, { a: 'Current', b: 'Outdated' }, { a: {}, b: {} });
   const mark = async () => (await cluster.get(persistentvolumes, 'data')).metadata.annotations?.[overdueAnnotation];
   cluster.clock.advance(590_000);
   await cluster.advance(1);
@@ -220,11 +219,7 @@ t.test("a node's removal names the other copy, and the claims that are left with
 });
 
 t.test('the copies of a deleted claim', async (t) => {
-  const cluster = await start(
-    t,
-    { a: 'Current', b: 'Current' },
-    new ReplicatingCluster(undefined, ['persistentvolume-binder-controller']),
-  );
+  const cluster = await start(t, { a: 'Current', b: 'Current' }, undefined, withBinder);
   const { client } = cluster;
   const key = { name: 'data' };
   const volume = () => client.get(persistentvolumes, key);
@@ -244,12 +239,7 @@ t.test('the copies of a deleted claim', async (t) => {
   await cluster.change('data', (old) => withReplication(old, withoutDeletedCopy(replicationOf(old)!, 'a', first.id)!));
   t.ok(hasDeleteRequest(await volume()), 'the directory does not wait for the other node');
   t.same(reportOf(await volume(), first), {});
-  await client.patch(
-    persistentvolumes,
-    key,
-    { status: { reason: directoryRemoved } },
-    { type: 'merge', subresource: 'status' },
-  );
+  await client.patch(persistentvolumes, key, { status: { reason: directoryRemoved } }, asStatus);
   await cluster.advance(2);
   t.same(await fates(), ['Delete b'], 'the order stays for a node that is away');
   await client.delete(nodes, { name: 'b' });
@@ -258,14 +248,10 @@ t.test('the copies of a deleted claim', async (t) => {
 });
 
 t.test('the volume of a deleted claim goes, although its primary stays down', async (t) => {
-  const cluster = await start(
-    t,
-    { a: 'Current', b: 'Current' },
-    new ReplicatingCluster(undefined, ['persistentvolume-binder-controller']),
-  );
+  const cluster = await start(t, { a: 'Current', b: 'Current' }, undefined, withBinder);
   const standby = (await cluster.record()).copies[1]!;
   const down = { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } };
-  await cluster.client.patch(nodes, { name: 'a' }, down, { type: 'merge', subresource: 'status' });
+  await cluster.client.patch(nodes, { name: 'a' }, down, asStatus);
   await cluster.client.delete(persistentvolumeclaims, { namespace: 'default', name: 'data' });
   await cluster.advance(700);
   t.same(await cluster.names(persistentvolumes), ['data', 'wal'], 'it waits for the copy that can be deleted');
@@ -283,23 +269,14 @@ t.test('the volume of a deleted claim goes, although its primary stays down', as
 t.test('a growth that waits names the standby and the space that it lacks', async (t) => {
   const given = { a: {}, b: { annotations: freeSpace('b', 0.125) } };
   const controllers = ['persistentvolume-expander-controller'];
-  const cluster = await start(t, { a: 'Current', b: 'Current' }, new ReplicatingCluster(given, controllers));
+  const cluster = await start(t, { a: 'Current', b: 'Current' }, given, controllers);
   const { client } = cluster;
   const key = { namespace: 'default', name: 'data' };
   const annotations = { [enforceSizeAnnotation]: 'true' };
   await client.patch(persistentvolumes, { name: 'data' }, { metadata: { annotations } }, { type: 'merge' });
-  await client.patch(
-    persistentvolumeclaims,
-    key,
-    { status: { phase: 'Bound' } },
-    { type: 'merge', subresource: 'status' },
-  );
-  await client.patch(
-    persistentvolumeclaims,
-    key,
-    { spec: { resources: { requests: { storage: '20Gi' } } } },
-    { type: 'merge' },
-  );
+  await client.patch(persistentvolumeclaims, key, { status: { phase: 'Bound' } }, asStatus);
+  const grown = { spec: { resources: { requests: { storage: '20Gi' } } } };
+  await client.patch(persistentvolumeclaims, key, grown, { type: 'merge' });
   await cluster.report('a', { imageBytes: 20 * 2 ** 30 });
   await cluster.report('b', { ...deviceWith(), imageBytes: 19 * 2 ** 30, problem: 'not enough free space' });
   await cluster.advance(2);

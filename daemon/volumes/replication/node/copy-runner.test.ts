@@ -14,8 +14,6 @@ import { type Copy, type Replication, replicationOf, withReplication } from '../
 import { copyReportPrefix, reportOf } from '../rules/report.ts';
 import { canGrowDevice } from './copy-growth.ts';
 import { CopyRunner } from './copy-runner.ts';
-import type { LocalCopy } from './local-copy.ts';
-import type { NodeContext } from './node-context.ts';
 import { Verifications } from './verification.ts';
 
 const dataDir = t.testdir();
@@ -106,12 +104,7 @@ async function startNode(ageDays = 0) {
     freezes: new PodFreezes(),
   };
   const verifications = new Verifications(() => Date.now() + ageDays * 86_400_000);
-  const runner = new CopyRunner(
-    context as unknown as NodeContext,
-    copy as unknown as LocalCopy,
-    verifications,
-    () => {},
-  );
+  const runner = new CopyRunner(context as never, copy as never, verifications, () => {});
 
   /** Returns what was done, without the reports. */
   async function advance(rounds = 8): Promise<string[]> {
