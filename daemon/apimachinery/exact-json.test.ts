@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parseExact, stringifyExact } from './exact-json.ts';
 
-t.test('whole numbers of 64 bits stay what they are', (t) => {
+t.test('whole numbers of 64 bits stay what they are', async (t) => {
   const text =
     '{"a":1734523456789012345,"b":[-9223372036854775808,1,0.1234567890123456],"c":"1734523456789012345 \\"x","d":{"e":9007199254740991}}';
   const value = parseExact(text) as { a: bigint; b: unknown[] };
@@ -14,7 +14,6 @@ t.test('whole numbers of 64 bits stay what they are', (t) => {
   t.equal(stringifyExact([value.a], 1), '[\n 1734523456789012345\n]');
   t.same(parseExact('[9223372036854775808,1e30]'), [2 ** 63, 1e30], 'what is larger is no whole number');
   t.throws(() => parseExact('{'), SyntaxError);
-  t.end();
 });
 
 t.test("only Balsa's own programs change what JSON.stringify does with a bigint", async (t) => {

@@ -2,7 +2,7 @@ import t from 'tap';
 import { parse } from 'yaml';
 import { kubernetesYaml, writeYaml } from './yaml.ts';
 
-t.test('scalars mean what they mean to Kubernetes', (t) => {
+t.test('scalars mean what they mean to Kubernetes', async (t) => {
   for (const [text, value] of [
     ['yes', true],
     ['Off', false],
@@ -25,10 +25,9 @@ t.test('scalars mean what they mean to Kubernetes', (t) => {
     t.same(parse(`a: ${text}`, kubernetesYaml), { a: value }, text);
   }
   t.same(parse('a: &a {x: 1}\nb: {<<: *a, z: 2}', kubernetesYaml), { a: { x: 1 }, b: { x: 1, z: 2 } });
-  t.end();
 });
 
-t.test('what is written is read back as it was, and looks as kubectl prints it', (t) => {
+t.test('what is written is read back as it was, and looks as kubectl prints it', async (t) => {
   const texts = ['yes', 'n', '0644', '1:30', '2001-01-01T00:00:00Z', 'null', '', 'a: b', '- a', '.', "it's", 'a\nb\n'];
   const object = { metadata: { name: 'x' }, data: Object.fromEntries(texts.map((text, index) => [`k${index}`, text])) };
   const written = writeYaml(object);
@@ -59,10 +58,9 @@ metadata:
   const plain = { a: '10.96.0.1', b: '6864d648b8', c: '---\nx\n', d: '10.9', e: '6864e6' };
   t.equal(writeYaml(plain), 'a: 10.96.0.1\nb: 6864d648b8\nc: |\n  ---\n  x\nd: "10.9"\ne: "6864e6"\n');
   t.same(parse(writeYaml(plain), kubernetesYaml), plain);
-  t.end();
 });
 
-t.test('long texts are broken where kubectl breaks them', (t) => {
+t.test('long texts are broken where kubectl breaks them', async (t) => {
   const long = 'only the following media types are accepted: application/json;stream=watch, application/yaml';
   t.equal(
     writeYaml({ message: long, list: [`${long} and\ttabs`, { a: 'x '.repeat(45).trim() }], text: `${long}\n${long}` }),
@@ -78,7 +76,6 @@ text: |-
   only the following media types are accepted: application/json;stream=watch, application/yaml
 `,
   );
-  t.end();
 });
 
 t.test('an object as deep as the API takes is written too', async (t) => {

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { toOpenApiV3 } from './openapi-conversion.ts';
 
-t.test('a document of OpenAPI v2 says the same in v3', (t) => {
+t.test('a document of OpenAPI v2 says the same in v3', async (t) => {
   const schema = { $ref: '#/definitions/Widget' };
   const paths = {
     '/apis/example.com/v1/widgets/{name}': {
@@ -40,5 +40,4 @@ t.test('a document of OpenAPI v2 says the same in v3', (t) => {
     },
     components: { schemas: { Widget: { type: 'object', properties: { next: v3.schema } } } },
   });
-  t.end();
 });

@@ -38,7 +38,7 @@ const known = Object.keys(apiFacts.definitions).flatMap((definition) => {
     : [{ definition, model }];
 });
 
-t.test('every field that the client knows is in the tables', (t) => {
+t.test('every field that the client knows is in the tables', async (t) => {
   t.ok(known.length > 600);
   for (const { definition, model } of known) {
     const fields = apiFacts.definitions[definition]!.fields!;
@@ -49,7 +49,6 @@ t.test('every field that the client knows is in the tables', (t) => {
       definition,
     );
   }
-  t.end();
 });
 
 const scalars: Readonly<Record<string, unknown>> = {
@@ -101,7 +100,7 @@ const schemaOfSchemas = /JSONSchemaProps|CustomResource/;
 /** Versions that are served, and single objects: a list holds no more than they do. */
 const served = /\.v\d+\.(?!.*List$)/;
 
-t.test('objects with every field set survive JSON and protobuf', (t) => {
+t.test('objects with every field set survive JSON and protobuf', async (t) => {
   const kinds = known.filter(({ definition }) => {
     const { gvk, fields } = apiFacts.definitions[definition]!;
     return (
@@ -124,7 +123,6 @@ t.test('objects with every field set survive JSON and protobuf', (t) => {
     const back = decodeProtobuf(definition, encodeMessage(definition, message));
     if (!equalJson(withoutTypes(back), withoutTypes(message))) t.strictSame(back, message, `${definition} in protobuf`);
   }
-  t.end();
 });
 
 /** Objects inside objects (claim templates, list items) have their type in JSON, and none on the wire. */

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { inFieldOrder } from './field-order.ts';
 
-t.test('a shown object has its fields in the order of its type', (t) => {
+t.test('a shown object has its fields in the order of its type', async (t) => {
   const pod = {
     metadata: { labels: { b: '1', a: '2' }, name: 'x' },
     spec: { nodeName: 'n', containers: [{ image: 'i', name: 'c' }] },
@@ -13,5 +13,4 @@ t.test('a shown object has its fields in the order of its type', (t) => {
     '{"kind":"Pod","apiVersion":"v1","metadata":{"name":"x","labels":{"a":"2","b":"1"}},' +
       '"spec":{"containers":[{"name":"c","image":"i"}],"nodeName":"n"}}',
   );
-  t.end();
 });

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { jsonSyntaxError } from './json-syntax.ts';
 
-t.test('a text that is no JSON is refused in the words of Go', (t) => {
+t.test('a text that is no JSON is refused in the words of Go', async (t) => {
   for (const [text, expected] of [
     ['', 'unexpected end of JSON input'],
     ['{"a":', 'unexpected end of JSON input'],
@@ -28,5 +28,4 @@ t.test('a text that is no JSON is refused in the words of Go', (t) => {
     t.throws(() => JSON.parse(text), SyntaxError, text);
     t.equal(jsonSyntaxError(text), expected, text);
   }
-  t.end();
 });

@@ -191,17 +191,16 @@ const judged: readonly (readonly [schema: object, ...problems: string[]])[] = [
   ],
 ];
 
-t.test('schemas are judged as the original does', (t) => {
+t.test('schemas are judged as the original does', async (t) => {
   for (const [schema, ...problems] of judged) {
     const found = problemsOf(definition({ type: 'object', properties: { a: schema } })).map((problem) =>
       problem.replace('spec.validation.openAPIV3Schema.properties[a]', ''),
     );
     t.same(found, problems, JSON.stringify(schema));
   }
-  t.end();
 });
 
-t.test('a column may have any path from the root, a warning any printable text', (t) => {
+t.test('a column may have any path from the root, a warning any printable text', async (t) => {
   const of = (version: object) => problemsOf(definition({ type: 'object' }, version));
   const column = (jsonPath: string) => ({ additionalPrinterColumns: [{ name: 'A', type: 'string', jsonPath }] });
   t.same(of(column('.a[1:2]')), []);
@@ -211,5 +210,4 @@ t.test('a column may have any path from the root, a warning any printable text',
   t.same(of({ deprecated: true, deprecationWarning: 'a\nb' }), [
     'spec.versions[0].deprecationWarning: Invalid value: "a\\nb": must only contain printable UTF-8 characters; non-printable character found at index 1',
   ]);
-  t.end();
 });

@@ -15,7 +15,7 @@ const kinds = [{ group: 'example.com', kind: 'Widget', version: 'v1' }];
 const schemaIn = (flavour: 'v2' | 'v3', definition: CustomResourceDefinition, name = 'Widget') =>
   customOpenApi([definition], 'example.com', 'v1').schemas.get(`com.example.v1.${name}`)?.(flavour);
 
-t.test('a kind that takes any field says nothing of its fields to readers of OpenAPI 2.0', (t) => {
+t.test('a kind that takes any field says nothing of its fields to readers of OpenAPI 2.0', async (t) => {
   const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
   const plain = { type: 'object', 'x-kubernetes-group-version-kind': kinds };
   t.same(schemaIn('v2', crd(open)), plain);
@@ -24,10 +24,9 @@ t.test('a kind that takes any field says nothing of its fields to readers of Ope
     'x-kubernetes-preserve-unknown-fields': true,
     properties: { metadata: Object, kind: { type: 'string' }, apiVersion: { type: 'string' } },
   });
-  t.end();
 });
 
-t.test('says which fields can be selected by, of objects and lists', (t) => {
+t.test('says which fields can be selected by, of objects and lists', async (t) => {
   const definition = crd({ type: 'object' }, { selectableFields: [{ jsonPath: '.spec.color' }] });
   for (const name of ['Widget', 'Widgets']) {
     t.match(schemaIn('v3', definition, name), { 'x-kubernetes-selectable-fields': [{ fieldPath: 'spec.color' }] });
@@ -36,5 +35,4 @@ t.test('says which fields can be selected by, of objects and lists', (t) => {
     description: 'Widgets is a list of Widget',
     properties: { items: { description: /^List of widgets\. More info: / } },
   });
-  t.end();
 });

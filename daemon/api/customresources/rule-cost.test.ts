@@ -57,8 +57,7 @@ const cases: readonly (readonly [schema: object, rule: string, cost: number])[] 
   [map({ type: 'string', format: 'date-time' }), 'self["a"] == self["b"]', 8],
 ];
 
-t.test('rules are estimated to cost what they cost the original', (t) => {
+t.test('rules are estimated to cost what they cost the original', async (t) => {
   for (const [schema, rule, expected] of cases)
     t.equal(cost(schema, rule), expected, `${rule} ${JSON.stringify(schema)}`);
-  t.end();
 });

@@ -50,7 +50,7 @@ const judged: readonly (readonly [schema: object, value: unknown, ...problems: s
   ],
 ];
 
-t.test('values are judged as the original does', (t) => {
+t.test('values are judged as the original does', async (t) => {
   for (const [schema, value, ...problems] of judged) {
     const errors: Errors = [];
     for (const check of [validateValue, validateEmbedded, validateListTypes]) {
@@ -59,5 +59,4 @@ t.test('values are judged as the original does', (t) => {
     const found = errors.map(({ field, detail }) => `${field}: ${detail}`);
     t.same(found, problems, `${JSON.stringify(schema)} ${JSON.stringify(value)}`);
   }
-  t.end();
 });

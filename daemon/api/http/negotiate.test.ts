@@ -3,7 +3,7 @@ import { checkRoute, errorFormat, negotiate, negotiateAnswer, routeTypes } from 
 
 const meta = ';v=v1;g=meta.k8s.io';
 
-t.test('what an Accept header gets', (t) => {
+t.test('what an Accept header gets', async (t) => {
   const cases: Readonly<Record<string, string>> = {
     '': 'json',
     '*/*,application/yaml': 'yaml',
@@ -33,10 +33,9 @@ t.test('what an Accept header gets', (t) => {
     t.equal(found, wanted, accept);
   }
   t.throws(() => negotiate('application/vnd.kubernetes.protobuf'), { code: 406 }, 'custom resources have no such form');
-  t.end();
 });
 
-t.test('a review or a token is never a table', (t) => {
+t.test('a review or a token is never a table', async (t) => {
   const table = `application/json;as=Table${meta}`;
   t.throws(() => negotiateAnswer(table), {
     code: 406,
@@ -45,18 +44,16 @@ t.test('a review or a token is never a table', (t) => {
   });
   t.match(negotiateAnswer(`${table},application/yaml`), { format: 'yaml', as: '' });
   t.equal(negotiateAnswer(undefined).format, 'json');
-  t.end();
 });
 
-t.test('a failure is told in the form asked for, and is never a table', (t) => {
+t.test('a failure is told in the form asked for, and is never a table', async (t) => {
   t.equal(errorFormat('application/yaml'), 'yaml');
   t.equal(errorFormat('application/vnd.kubernetes.protobuf'), 'protobuf');
   t.equal(errorFormat(`application/yaml;as=Table${meta}`), undefined);
   t.equal(errorFormat('text/plain'), undefined);
-  t.end();
 });
 
-t.test('routes of built-in kinds know no families of types', (t) => {
+t.test('routes of built-in kinds know no families of types', async (t) => {
   checkRoute('text/html,*/*;q=0.8', routeTypes.object);
   checkRoute('application/json;as=Other', routeTypes.object);
   const message = '406: Not Acceptable\n\nAvailable representations: application/json, application/yaml, ';
@@ -65,5 +62,4 @@ t.test('routes of built-in kinds know no families of types', (t) => {
     message: `${message}application/vnd.kubernetes.protobuf`,
   });
   t.throws(() => checkRoute('text/html', routeTypes.collection), { message: /;stream=watch$/ });
-  t.end();
 });

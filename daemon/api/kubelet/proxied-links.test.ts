@@ -13,7 +13,7 @@ import { TestingHttp } from '../testing/http.ts';
 import { startTestingServer } from '../testing/server.ts';
 import { proxiedUrl, withProxiedLinks } from './proxied-links.ts';
 
-t.test('a URL of the server leads through the proxy, others stay', (t) => {
+t.test('a URL of the server leads through the proxy, others stay', async (t) => {
   const prefix = '/api/v1/namespaces/default/pods/p/proxy';
   const place = { prefix, host: '10.0.0.1:80', askedHost: 'api:6443' };
   for (const [url, wanted] of [
@@ -29,7 +29,6 @@ t.test('a URL of the server leads through the proxy, others stay', (t) => {
   ] as const) {
     t.equal(proxiedUrl(url, place), wanted);
   }
-  t.end();
 });
 
 t.test('a page that would fill the parser is passed on unchanged from there', async (t) => {

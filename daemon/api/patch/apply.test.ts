@@ -66,7 +66,7 @@ function equalSets(left: FieldSet, right: FieldSet): boolean {
   return isEmptySet(difference(left, right)) && isEmptySet(difference(right, left));
 }
 
-t.test('an apply owns what it names', (t) => {
+t.test('an apply owns what it names', async (t) => {
   const object = apply(undefined, 'a', { one: '1' });
   t.same(object, {
     apiVersion: 'v1',
@@ -86,18 +86,16 @@ t.test('an apply owns what it names', (t) => {
     },
     data: { one: '1' },
   });
-  t.end();
 });
 
-t.test('what an applier no longer names goes, unless someone else owns it', (t) => {
+t.test('what an applier no longer names goes, unless someone else owns it', async (t) => {
   const first = apply(undefined, 'a', { one: '1', two: '2' });
   const shared = apply(first, 'b', { two: '2' });
   t.same(apply(shared, 'a', {}).data, { two: '2' });
   t.same(apply(first, 'a', { two: '2' }).data, { two: '2' });
-  t.end();
 });
 
-t.test('another value is a conflict, and force takes the field', (t) => {
+t.test('another value is a conflict, and force takes the field', async (t) => {
   const live = apply(undefined, 'a', { one: '1', two: '2' });
   const one = failure(() => apply(live, 'b', { one: 'x' }));
   t.equal(one.code, 409);
@@ -115,7 +113,6 @@ t.test('another value is a conflict, and force takes the field', (t) => {
     ],
   );
   t.equal(apply(live, 'b', { one: '1' }).metadata.managedFields?.length, 2, 'the same value is shared');
-  t.end();
 });
 
 t.test('what another path writes is no conflict', async (t) => {
@@ -129,7 +126,7 @@ t.test('what another path writes is no conflict', async (t) => {
   );
 });
 
-t.test('some structs have one owner, others one for each field', (t) => {
+t.test('some structs have one owner, others one for each field', async (t) => {
   const at = (definition: string, field: string) => {
     const shape = shapeOfSchemaName(`io.k8s.api.${definition}`);
     return shape.kind === 'struct' ? shape.fields.get(field)?.shape.kind : shape.kind;
@@ -137,10 +134,9 @@ t.test('some structs have one owner, others one for each field', (t) => {
   t.equal(at('autoscaling.v1.HorizontalPodAutoscalerSpec', 'scaleTargetRef'), 'leaf');
   t.equal(at('autoscaling.v2.HorizontalPodAutoscalerSpec', 'scaleTargetRef'), 'struct');
   t.equal(at('apps.v1.DeploymentSpec', 'selector'), 'leaf');
-  t.end();
 });
 
-t.test('lists by key', (t) => {
+t.test('lists by key', async (t) => {
   const template = (...containers: object[]) => ({ template: { spec: { containers } } }) as Spec;
   const first = applySpec(undefined, 'a', template({ name: 'c', image: '1', ports: [{ containerPort: 80 }] }));
   const second = applySpec(first, 'b', template({ name: 'd', image: '2' }));
@@ -184,19 +180,17 @@ t.test('lists by key', (t) => {
   const undeclared = failure(() => applySpec(undefined, 'a', template({ name: 'c', imge: '1' })));
   t.equal(undeclared.message, failed('.containers[name="c"].imge: field not declared in schema'));
   t.equal(undeclared.status.code, 500);
-  t.end();
 });
 
-t.test('another spelling of a quantity is the same value', (t) => {
+t.test('another spelling of a quantity is the same value', async (t) => {
   const limits = (cpu: string) =>
     ({ template: { spec: { containers: [{ name: 'c', resources: { limits: { cpu } } }] } } }) as Spec;
   const first = applySpec(undefined, 'a', limits('0.1'));
   t.equal(first.spec.template.spec.containers[0]?.resources?.limits?.['cpu'], '100m');
   t.equal(applySpec(first, 'b', limits('0.10')).metadata.managedFields?.length, 2);
-  t.end();
 });
 
-t.test('plain writes', (t) => {
+t.test('plain writes', async (t) => {
   const row = { handle: deployments } as never;
   const object = {
     apiVersion: 'apps/v1',
@@ -238,17 +232,15 @@ t.test('plain writes', (t) => {
   reset.metadata.managedFields = [{}];
   trackUpdate(reset, scaled, row, { manager: 'other', subresource: '', now });
   t.notOk('managedFields' in reset.metadata);
-  t.end();
 });
 
-t.test('the first apply over an object of before finds its owner', (t) => {
+t.test('the first apply over an object of before finds its owner', async (t) => {
   const live = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'x' }, data: { one: '1' } };
   t.equal(
     failure(() => apply(live, 'a', { one: '2' })).message,
     'Apply failed with 1 conflict: conflict with "before-first-apply" using v1: .data.one',
   );
   t.same(apply(live, 'a', { two: '2' }).data, { one: '1', two: '2' });
-  t.end();
 });
 
 const leaf = fc.constant<FieldSet>(emptySet);
@@ -296,7 +288,7 @@ t.test('apply is idempotent, and applying nothing takes back what was applied', 
   );
 });
 
-t.test('what a new object adds is its difference from nothing', (t) => {
+t.test('what a new object adds is its difference from nothing', async (t) => {
   const containers = [{ name: 'c', image: 'i', resources: {}, ports: [{ containerPort: 80 }], env: [] }];
   const template = {
     metadata: { labels: { a: 'b' } },
@@ -311,10 +303,9 @@ t.test('what a new object adds is its difference from nothing', (t) => {
   t.same(addedFields({ metadata: {}, spec: { any: { a: [1], b: {} } } }, shapeOfSchemaName('')), {
     'f:spec': { 'f:any': { '.': {}, 'f:a': {}, 'f:b': {} } },
   });
-  t.end();
 });
 
-t.test("a manager's time is that of its last change", (t) => {
+t.test("a manager's time is that of its last change", async (t) => {
   const row = { handle: configmaps };
   const first: ConfigMap = { metadata: { name: 'x' }, data: { a: '1' } };
   trackUpdate(first, undefined, row, { manager: 'm', subresource: '', now });
@@ -325,5 +316,4 @@ t.test("a manager's time is that of its last change", (t) => {
   };
   t.equal(timeAfter('1'), time);
   t.equal(timeAfter('2'), '2027-01-01T00:00:00Z');
-  t.end();
 });

@@ -22,7 +22,7 @@ const failure = (run: () => unknown): string => {
   return 'no failure';
 };
 
-t.test('JSON patch', (t) => {
+t.test('JSON patch', async (t) => {
   const object = { a: [1, 2], b: { c: 'x' } };
   t.same(
     applyPatch({
@@ -53,10 +53,9 @@ t.test('JSON patch', (t) => {
     '400 error decoding patch: json: cannot unmarshal number into Go value of type handlers.jsonPatchOp',
   );
   t.same(applyPatch({ type: 'json', object, definition: '', patch: null }), object);
-  t.end();
 });
 
-t.test('merge patch', (t) => {
+t.test('merge patch', async (t) => {
   const merge = (object: unknown, patch: unknown) => applyPatch({ type: 'merge', object, patch, definition: '' });
   t.same(merge({ a: { b: 1, c: [1] }, d: 1 }, { a: { b: null, c: [2] }, e: { f: null, g: 1 } }), {
     a: { c: [2] },
@@ -71,10 +70,9 @@ t.test('merge patch', (t) => {
     failure(() => merge({}, null)),
     '400 Invalid JSON Patch',
   );
-  t.end();
 });
 
-t.test('strategic merge of keyed lists', (t) => {
+t.test('strategic merge of keyed lists', async (t) => {
   const before = withContainers({ name: 'a', image: 'x', args: ['1'] }, { name: 'b', image: 'y' });
   t.same(
     strategic(before, { spec: { containers: [{ name: 'b', image: 'z' }] } }),
@@ -115,10 +113,9 @@ t.test('strategic merge of keyed lists', (t) => {
     failure(() => strategic(before, 'x')),
     '400 json: cannot unmarshal string into Go value of type map[string]interface {}',
   );
-  t.end();
 });
 
-t.test('strategic directives on maps and primitive lists', (t) => {
+t.test('strategic directives on maps and primitive lists', async (t) => {
   t.same(
     strategic(
       { spec: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1 } } } },
@@ -151,7 +148,6 @@ t.test('strategic directives on maps and primitive lists', (t) => {
     failure(() => strategic({ metadata: { labels: {} } }, { metadata: { labels: { $patch: 'no' } } })),
     /^500 unknown patch type: no in map: map\[\$patch:no\]/,
   );
-  t.end();
 });
 
 const name = fc.constantFrom('a', 'b', 'c', 'd');

@@ -7,7 +7,7 @@ import { EncodedObjects } from './encoded-objects.ts';
 const row = { handle: configmaps, storage: 'configmaps', singular: 'configmap' };
 const stored = (name: string) => new StoredObject(row, `default/${name}`, 1, '{}');
 
-t.test('remembers what is asked for, up to its limit and for as long as it is asked for', (t) => {
+t.test('remembers what is asked for, up to its limit and for as long as it is asked for', async (t) => {
   mock.timers.enable({ apis: ['setInterval'] });
   t.teardown(() => mock.timers.reset());
   const made: string[] = [];
@@ -31,5 +31,4 @@ t.test('remembers what is asked for, up to its limit and for as long as it is as
   t.equal(ask(b), 'b');
   mock.timers.tick(60_000);
   t.equal(ask(a, b, c), 'abc');
-  t.end();
 });

@@ -90,7 +90,7 @@ t.test('every kind survives the wire', async (t) => {
   }
 });
 
-t.test('zero, false and the empty string survive where they say something', (t) => {
+t.test('zero, false and the empty string survive where they say something', async (t) => {
   const budget = (maxUnavailable: unknown) => ({ spec: { maxUnavailable } });
   const said: [definition: string, value: object][] = [
     ['policy.v1.PodDisruptionBudget', budget(0)],
@@ -110,25 +110,22 @@ t.test('zero, false and the empty string survive where they say something', (t) 
     const name = `io.k8s.api.${definition}`;
     t.strictSame(decodeProtobuf(name, encodeMessage(name, value)), value);
   }
-  t.end();
 });
 
-t.test('messages with nothing in them, and null, survive', (t) => {
+t.test('messages with nothing in them, and null, survive', async (t) => {
   const name = 'io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.CustomResourceDefinition';
   const schema = { openAPIV3Schema: { enum: [0, null, ''] } };
   const definition = { spec: { versions: [{ name: 'v1', schema, subresources: { status: {} } }] } };
   t.strictSame(decodeProtobuf(name, encodeMessage(name, definition)), definition);
-  t.end();
 });
 
-t.test('zero is as good as none where nothing else can be meant', (t) => {
+t.test('zero is as good as none where nothing else can be meant', async (t) => {
   const name = 'io.k8s.api.core.v1.Pod';
   const pod = { metadata: { generation: 0 }, spec: { hostNetwork: false, restartPolicy: '', priority: 0 } };
   t.strictSame(decodeProtobuf(name, encodeMessage(name, pod)), { metadata: {}, spec: { priority: 0 } });
-  t.end();
 });
 
-t.test('a pod, byte by byte', (t) => {
+t.test('a pod, byte by byte', async (t) => {
   const pod = {
     metadata: { name: 'a' },
     spec: { containers: [{ name: 'c' }], volumes: [{ name: 'v', emptyDir: {} }] },
@@ -137,29 +134,26 @@ t.test('a pod, byte by byte', (t) => {
     Buffer.from(encodeMessage('io.k8s.api.core.v1.Pod', pod)).toString('hex'),
     `0a030a0161${'120e'}${'0a07'}${'0a0176'}${'12021200'}${'1203'}${'0a0163'}`,
   );
-  t.end();
 });
 
-t.test('the verbs of a resource, byte by byte', (t) => {
+t.test('the verbs of a resource, byte by byte', async (t) => {
   const name = 'io.k8s.apimachinery.pkg.apis.meta.v1.APIResource';
   const resource = { name: 'a', verbs: ['get', 'b'] };
   const bytes = encodeMessage(name, resource);
   t.equal(Buffer.from(bytes).toString('hex'), `0a0161${'2208'}${'0a03676574'}${'0a0162'}`);
   t.strictSame(decodeProtobuf(name, bytes), resource);
-  t.end();
 });
 
-t.test('objects travel in an envelope', (t) => {
+t.test('objects travel in an envelope', async (t) => {
   const configMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' }, data: { b: 'c' } };
   const bytes = encodeObject(configMap);
   t.equal(bytes.subarray(0, 4).toString('latin1'), 'k8s\0');
   t.strictSame(decodeObject(bytes), configMap);
   t.throws(() => encodeObject({ apiVersion: 'example.com/v1', kind: 'Widget' }), /has no protobuf form/);
   t.throws(() => decodeObject(Buffer.from('{}')), /does not appear to be a protobuf message/);
-  t.end();
 });
 
-t.test('a list in parts is the list as a whole', (t) => {
+t.test('a list in parts is the list as a whole', async (t) => {
   const items = ['a', 'b'].map((name) => ({ metadata: { name } }));
   const parts = items.map((item) => payload((writer) => fillMessage('io.k8s.api.core.v1.Pod', item, writer)));
   const metadata = encodeMessage('io.k8s.apimachinery.pkg.apis.meta.v1.ListMeta', { resourceVersion: '7' });
@@ -168,10 +162,9 @@ t.test('a list in parts is the list as a whole', (t) => {
   const list = { metadata: { resourceVersion: '7' }, items };
   const whole = sealEnvelope('v1', 'PodList', (writer) => fillMessage('io.k8s.api.core.v1.PodList', list, writer));
   t.equal(streamed.toString('hex'), whole.toString('hex'));
-  t.end();
 });
 
-t.test('watch frames', (t) => {
+t.test('watch frames', async (t) => {
   const object = encodeObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'a' } });
   const frame = encodeWatchFrame('ADDED', object);
   t.equal(frame.readUInt32BE(), frame.length - 4);
@@ -180,5 +173,4 @@ t.test('watch frames', (t) => {
   const raw = new BinaryReader(reader.bytes());
   raw.tag();
   t.strictSame(decodeObject(Buffer.from(raw.bytes())).metadata, { name: 'a' });
-  t.end();
 });

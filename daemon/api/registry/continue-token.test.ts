@@ -2,7 +2,7 @@ import t from 'tap';
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { decodeContinue, encodeContinue } from './continue-token.ts';
 
-t.test('a token says where to go on, and one that does not is refused with the reason', (t) => {
+t.test('a token says where to go on, and one that does not is refused with the reason', async (t) => {
   t.same(decodeContinue(encodeContinue({ revision: 7, start: 'default/x\0' })), { revision: 7, start: 'default/x\0' });
   const encoded = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
   for (const [token, why] of [
@@ -25,5 +25,4 @@ t.test('a token says where to go on, and one that does not is refused with the r
       t.equal((error as Error).message, `invalid continue token: continue key is not valid: ${why}`);
     }
   }
-  t.end();
 });

@@ -14,7 +14,7 @@ const spec = { nodeName: 'n', containers: [] };
 const soon = (seconds: number) => new Date(Date.now() + seconds * 1000).toISOString();
 const ending = { deletionTimestamp: soon(30), deletionGracePeriodSeconds: 30 };
 
-t.test('a pod has its time, which can only get shorter', (t) => {
+t.test('a pod has its time, which can only get shorter', async (t) => {
   t.match(plan('pods', { spec }), { metadata: { deletionGracePeriodSeconds: 30 } });
   t.equal(plan('pods', { spec, metadata: ending }), 'pending');
   t.equal(plan('pods', { spec, metadata: ending }, { gracePeriodSeconds: 60 }), 'pending');
@@ -34,10 +34,9 @@ t.test('a pod has its time, which can only get shorter', (t) => {
   t.match(plan('pods', { spec, metadata: nearlyOver }, { gracePeriodSeconds: 20 }), {
     metadata: { deletionGracePeriodSeconds: 1 },
   });
-  t.end();
 });
 
-t.test('what holds an object', (t) => {
+t.test('what holds an object', async (t) => {
   t.equal(plan('configmaps', {}), 'remove');
   t.match(plan('configmaps', { metadata: { generation: 1 } }, { propagationPolicy: 'Foreground' }), {
     metadata: { finalizers: ['foregroundDeletion'], generation: 2, deletionGracePeriodSeconds: 0 },
@@ -47,10 +46,9 @@ t.test('what holds an object', (t) => {
   t.match(plan('namespaces', held), { status: { phase: 'Terminating' } });
   t.equal(plan('namespaces', { ...held, metadata: { deletionTimestamp: soon(0) } }), 'pending');
   t.equal(plan('namespaces', { spec: {}, metadata: { deletionTimestamp: soon(0) } }), 'remove');
-  t.end();
 });
 
-t.test('what jobs and replication controllers own is kept unless the caller says otherwise', (t) => {
+t.test('what jobs and replication controllers own is kept unless the caller says otherwise', async (t) => {
   for (const resource of ['jobs', 'replicationcontrollers']) {
     t.match(plan(resource, {}), { metadata: { finalizers: ['orphan'] } });
     t.equal(plan(resource, {}, { propagationPolicy: 'Background' }), 'remove');
@@ -59,5 +57,4 @@ t.test('what jobs and replication controllers own is kept unless the caller says
     t.match(plan(resource, waiting), waiting, 'the object itself comes before the default');
   }
   t.equal(plan('replicasets', {}), 'remove');
-  t.end();
 });

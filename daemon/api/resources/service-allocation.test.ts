@@ -19,7 +19,7 @@ function words(allocator: ServiceAllocator, object: Service): string[] {
   return allocator.allocate(object).errors.map(({ field, detail }) => `${field}: ${detail}`);
 }
 
-t.test('a cluster IP comes from the upper band, a chosen one from anywhere in the range', (t) => {
+t.test('a cluster IP comes from the upper band, a chosen one from anywhere in the range', async (t) => {
   const allocator = new ServiceAllocator(options);
   const dynamic = service({ ports: [{ port: 80 }] });
   t.same(allocator.allocate(dynamic).errors, []);
@@ -37,10 +37,9 @@ t.test('a cluster IP comes from the upper band, a chosen one from anywhere in th
   t.same(words(allocator, service({ clusterIP: '10.0.0.1' })), [
     'spec.clusterIPs: Invalid value: ["10.0.0.1"]: failed to allocate IP 10.0.0.1: the provided network does not match the current range',
   ]);
-  t.end();
 });
 
-t.test('headless and external services hold no address', (t) => {
+t.test('headless and external services hold no address', async (t) => {
   const allocator = new ServiceAllocator(options);
   const headless = service({ clusterIP: 'None', selector: { a: 'b' } });
   allocator.allocate(headless);
@@ -48,10 +47,9 @@ t.test('headless and external services hold no address', (t) => {
   const external = service({ type: 'ExternalName', externalName: 'example.com' });
   allocator.allocate(external);
   t.notOk('clusterIP' in external.spec);
-  t.end();
 });
 
-t.test('node ports', (t) => {
+t.test('node ports', async (t) => {
   const allocator = new ServiceAllocator(options);
   const object = service({
     type: 'NodePort',
@@ -76,10 +74,9 @@ t.test('node ports', (t) => {
   const local = service({ type: 'LoadBalancer', externalTrafficPolicy: 'Local', ports: [{ port: 1 }] });
   t.same(allocator.allocate(local).errors, []);
   t.match(local.spec, { healthCheckNodePort: 30_088, ports: [{ nodePort: 30_087 }] });
-  t.end();
 });
 
-t.test('what a failed write took is free again; what is stored is not', (t) => {
+t.test('what a failed write took is free again; what is stored is not', async (t) => {
   const allocator = new ServiceAllocator(options);
   const first = service({ clusterIP: '10.96.0.20' });
   const allocation = allocator.allocate(first);
@@ -91,17 +88,15 @@ t.test('what a failed write took is free again; what is stored is not', (t) => {
   t.same(allocator.allocate(structuredClone(first), first).errors, [], 'an update keeps its own');
   allocator.forget(first);
   t.same(words(allocator, service({ clusterIP: '10.96.0.20' })), []);
-  t.end();
 });
 
-t.test('a full range says so', (t) => {
+t.test('a full range says so', async (t) => {
   const allocator = new ServiceAllocator({ ...options, serviceCidrs: ['10.0.0.0/30'] });
   for (let i = 0; i < 2; i++) t.same(words(allocator, service({})), []);
   t.match(words(allocator, service({}))[0], /range is full/);
-  t.end();
 });
 
-t.test('dual stack', (t) => {
+t.test('dual stack', async (t) => {
   const allocator = new ServiceAllocator({ ...options, serviceCidrs: ['10.96.0.0/12', 'fd00::/112'] });
   const dual = service({ ipFamilyPolicy: 'PreferDualStack' });
   t.same(allocator.allocate(dual).errors, []);
@@ -112,10 +107,9 @@ t.test('dual stack', (t) => {
   t.same(words(allocator, service({ ipFamilies: ['IPv4', 'IPv6'] })), [
     `spec.ipFamilyPolicy: Invalid value: "SingleStack": must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified`,
   ]);
-  t.end();
 });
 
-t.test('families a cluster of one family cannot give', (t) => {
+t.test('families a cluster of one family cannot give', async (t) => {
   const allocator = new ServiceAllocator(options);
   t.same(words(allocator, service({ ipFamilyPolicy: 'RequireDualStack' })), [
     'spec.ipFamilyPolicy: Invalid value: "RequireDualStack": this cluster is not configured for dual-stack services',
@@ -129,7 +123,6 @@ t.test('families a cluster of one family cannot give', (t) => {
   const free = service({ clusterIP: 'None' });
   t.same(allocator.allocate(free).errors, [], 'endpoints of the author may be of any family');
   t.match(free.spec, { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'RequireDualStack' });
-  t.end();
 });
 
 t.test('addresses survive being numbers', async (t) => {
@@ -145,7 +138,7 @@ t.test('addresses survive being numbers', async (t) => {
   t.equal(parseIp('10.0.0.256'), undefined);
 });
 
-t.test('addresses of ranges added later', (t) => {
+t.test('addresses of ranges added later', async (t) => {
   const allocator = new ServiceAllocator({ ...options, serviceCidrs: ['10.0.0.0/30'] });
   for (let n = 0; n < 2; n++) allocator.allocate(service({}));
   t.match(words(allocator, service({}))[0], /range is full/);
@@ -156,5 +149,4 @@ t.test('addresses of ranges added later', (t) => {
   t.same(words(allocator, service({ clusterIP: '192.0.2.200' })), []);
   allocator.setRanges(['10.0.0.0/30']);
   t.match(words(allocator, service({ clusterIP: '192.0.2.201' }))[0], /does not match the current range/);
-  t.end();
 });

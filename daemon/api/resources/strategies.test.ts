@@ -22,7 +22,7 @@ const rowOf = (resource: string, group = '', version = 'v1') =>
     ({ handle }) => handle.resource === resource && handle.group === group && handle.version === version,
   )!;
 
-t.test('the main path never writes status, the status path nothing else', (t) => {
+t.test('the main path never writes status, the status path nothing else', async (t) => {
   for (const row of resourceRows.filter(({ handle }) => handle.subresources.includes('status'))) {
     if (row.handle.resource === 'certificatesigningrequests') continue;
     const old = { metadata: { name: 'x' }, spec: { before: true }, status: { before: true } } as Anything;
@@ -34,10 +34,9 @@ t.test('the main path never writes status, the status path nothing else', (t) =>
     t.same(status.spec, { before: true }, `${row.handle.kind}: spec kept`);
     t.match(status.status, { after: true });
   }
-  t.end();
 });
 
-t.test('who may write the status of these may not change their labels', (t) => {
+t.test('who may write the status of these may not change their labels', async (t) => {
   const kept = resourceRows
     .filter(({ statusStrategy }) => {
       const old = { metadata: { name: 'x', labels: { a: 'old' } }, spec: {}, status: {} } as Anything;
@@ -57,13 +56,12 @@ t.test('who may write the status of these may not change their labels', (t) => {
     'volumeattachments',
   ];
   t.same([...new Set(kept)].sort(), expected);
-  t.end();
 });
 
 const podWithResources = (resources: object, more: object = {}) =>
   pod('x', { containers: [{ name: 'c', resources }], ...more });
 
-t.test('pods', (t) => {
+t.test('pods', async (t) => {
   t.equal(podQosClass(podWithResources({})), 'BestEffort');
   t.equal(podQosClass(podWithResources({ requests: { cpu: '0' } })), 'BestEffort');
   t.equal(podQosClass(podWithResources({ requests: { cpu: '1' } })), 'Burstable');
@@ -80,10 +78,9 @@ t.test('pods', (t) => {
   t.equal(podGracePeriod(podWithResources({}, { nodeName: 'n', terminationGracePeriodSeconds: 5 }), undefined), 5);
   t.equal(podGracePeriod(podWithResources({}, { nodeName: 'n' }), 7), 7);
   t.equal(podGracePeriod({ ...podWithResources({}, { nodeName: 'n' }), status: { phase: 'Failed' } }, 7), 0);
-  t.end();
 });
 
-t.test('old annotations name AppArmor profiles', (t) => {
+t.test('old annotations name AppArmor profiles', async (t) => {
   const key = 'container.apparmor.security.beta.kubernetes.io/c';
   const adopt = (annotation: string, more: object = {}) => {
     const warnings: string[] = [];
@@ -95,10 +92,9 @@ t.test('old annotations name AppArmor profiles', (t) => {
   t.same(adopt('localhost/'), { profile: undefined, warned: 1 });
   const whole = { securityContext: { appArmorProfile: { type: 'Unconfined' } } };
   t.same(adopt('unconfined', whole), { profile: undefined, warned: 0 }, 'the pod says so itself');
-  t.end();
 });
 
-t.test('a status says what older kubelets leave out', (t) => {
+t.test('a status says what older kubelets leave out', async (t) => {
   const condition = (type: string, observedGeneration?: number) => ({
     type,
     status: 'True',
@@ -119,20 +115,18 @@ t.test('a status says what older kubelets leave out', (t) => {
     observedGeneration: 3,
     conditions: [condition('A', 1), condition('A', 5)],
   });
-  t.end();
 });
 
-t.test('debug containers and resizes change no labels', (t) => {
+t.test('debug containers and resizes change no labels', async (t) => {
   const old = { ...podWithResources({}), metadata: { name: 'x', labels: { a: 'b' } } };
   for (const subresource of ['ephemeralcontainers', 'resize']) {
     const next = { ...podWithResources({}), metadata: { name: 'x', labels: { a: 'c' }, finalizers: ['a/b'] } };
     rowOf('pods').subresourceStrategies![subresource]!.prepareForUpdate!(next, old, { ...context, subresource });
     t.same(next.metadata, old.metadata, subresource);
   }
-  t.end();
 });
 
-t.test('what other kinds prepare', (t) => {
+t.test('what other kinds prepare', async (t) => {
   const job = { metadata: { name: 'j', uid: 'u' }, spec: { template: { spec: { containers: [] } } } } as Anything;
   rowOf('jobs', 'batch').prepareForCreate!(job, context);
   t.match(job.spec, {
@@ -152,10 +146,9 @@ t.test('what other kinds prepare', (t) => {
   const next = copyJson({ ...daemonSet, spec: { template: { a: 2 } } }) as Anything;
   row.prepareForUpdate!(next, daemonSet, context);
   t.same(next.metadata?.annotations, { 'deprecated.daemonset.template.generation': '2' });
-  t.end();
 });
 
-t.test('services keep what they were given', (t) => {
+t.test('services keep what they were given', async (t) => {
   const row = rowOf('services');
   const old = {
     metadata: { name: 's' },
@@ -179,10 +172,9 @@ t.test('services keep what they were given', (t) => {
   });
   t.notOk('nodePort' in (update({ ...old.spec, type: 'ClusterIP' })!['ports'] as object[])[0]!);
   t.notOk('clusterIP' in update({ ...old.spec, type: 'ExternalName' })!);
-  t.end();
 });
 
-t.test('two views of one stored object', (t) => {
+t.test('two views of one stored object', async (t) => {
   const { stored } = rowOf('events', 'events.k8s.io');
   const event = {
     apiVersion: 'events.k8s.io/v1',
@@ -221,5 +213,4 @@ t.test('two views of one stored object', (t) => {
   };
   const rich = { ...v2, spec: { scaleTargetRef: target, minReplicas: 1, maxReplicas: 3, metrics: [memory] } };
   t.same(autoscaler.toStored(autoscaler.fromStored(rich)), rich, 'what v1 has no field for survives in annotations');
-  t.end();
 });

@@ -31,7 +31,7 @@ const container = (state: ContainerStatus['state'], more: Partial<ContainerStatu
 const podRow = (status: PodStatus, spec: Partial<Pod['spec']> = {}, metadata: Pod['metadata'] = {}) =>
   shown('pods', { metadata, spec: { containers: [{ name: 'c' }], ...spec }, status });
 
-t.test('pods', (t) => {
+t.test('pods', async (t) => {
   t.match(podRow({ phase: 'Pending' }), {
     Name: 'x',
     Ready: '0/1',
@@ -108,10 +108,9 @@ t.test('pods', (t) => {
     Status: 'Terminating',
   });
   t.match(podRow({ phase: 'Failed', reason: 'Evicted' }), { Status: 'Evicted' });
-  t.end();
 });
 
-t.test('services, nodes, jobs, deployments, events', (t) => {
+t.test('services, nodes, jobs, deployments, events', async (t) => {
   const ports = [
     { port: 80, nodePort: 30080, protocol: 'TCP' },
     { port: 53, protocol: 'UDP' },
@@ -176,19 +175,17 @@ t.test('services, nodes, jobs, deployments, events', (t) => {
   );
   const untimedSeries = { involvedObject: {}, lastTimestamp: created, series: { count: 2 } };
   t.equal(shown('events', untimedSeries)['Last Seen'], '<unknown>');
-  t.end();
 });
 
-t.test('what ended badly speaks for the pod', (t) => {
+t.test('what ended badly speaks for the pod', async (t) => {
   const good = container({ terminated: { exitCode: 0, reason: 'Completed' } });
   const bad = container({ terminated: { exitCode: 2, reason: 'Error' } });
   const running = container({ running: {} }, { ready: true });
   t.match(podRow({ phase: 'Running', containerStatuses: [good, bad] }), { Status: 'Error' });
   t.match(podRow({ phase: 'Running', containerStatuses: [good, running] }), { Status: 'NotReady' });
-  t.end();
 });
 
-t.test('what depends on the other objects of a list', (t) => {
+t.test('what depends on the other objects of a list', async (t) => {
   const marked = (name: string, creationTimestamp: string) => ({
     metadata: {
       name,
@@ -212,19 +209,17 @@ t.test('what depends on the other objects of a list', (t) => {
     table.rows!.map(({ cells }) => cells[0]),
     ['b', 'a', 'c'],
   );
-  t.end();
 });
 
-t.test('every kind shows a bare object without failing', (t) => {
+t.test('every kind shows a bare object without failing', async (t) => {
   for (const row of resourceRows) {
     const { object } = decodeObject<KubernetesObject>(row.handle.definition, { metadata: { name: 'x' } });
     row.defaults?.(object);
     t.equal(toTable(row, [object], { now }).rows?.length, 1, row.handle.kind);
   }
-  t.end();
 });
 
-t.test('what goes with a row', (t) => {
+t.test('what goes with a row', async (t) => {
   const object = { metadata: { name: 'x' }, data: { a: 'b' } };
   const row = rowOf('configmaps');
   t.same(toTable(row, [object], { now }).rows![0]!.object, {
@@ -238,10 +233,9 @@ t.test('what goes with a row', (t) => {
   const [name, data] = toTable(row, [object], { now }).columnDefinitions!;
   t.match(name, { name: 'Name', type: 'string', format: 'name', description: /^Name must be unique/, priority: 0 });
   t.equal(data!.description, '');
-  t.end();
 });
 
-t.test('a bookmark is read as an object in which nothing is set', (t) => {
+t.test('a bookmark is read as an object in which nothing is set', async (t) => {
   const metadata = { resourceVersion: '7' };
   const bookmark = (resource: string, group = '', includeObject: 'None' | 'Metadata' | 'Object' = 'Metadata') =>
     bookmarkTable(rowOf(resource, group), { kind: 'K', metadata }, { includeObject, withColumns: true });
@@ -258,10 +252,9 @@ t.test('a bookmark is read as an object in which nothing is set', (t) => {
   t.match(bookmark('pods').rows![0]!.object, { kind: 'PartialObjectMetadata', metadata });
   t.same(bookmark('pods', '', 'Object').rows![0]!.object, { kind: 'K', metadata });
   t.equal(bookmark('pods', '', 'None').rows![0]!.object, null);
-  t.end();
 });
 
-t.test('cells that say less than one would think', (t) => {
+t.test('cells that say less than one would think', async (t) => {
   const rules = (...hosts: string[]) => ({ spec: { rules: hosts.map((host) => ({ host })) } });
   const hosts = (...names: string[]) => shown('ingresses', rules(...names), 'networking.k8s.io')['Hosts'];
   t.equal(hosts('a', 'b', 'c'), 'a,b,c');
@@ -275,10 +268,9 @@ t.test('cells that say less than one would think', (t) => {
   t.match(shown('ingressclasses', { metadata: { annotations }, spec: {} }, 'networking.k8s.io'), {
     Name: 'x (default)',
   });
-  t.end();
 });
 
-t.test('the types of columns are what they are called, not what stands in them', (t) => {
+t.test('the types of columns are what they are called, not what stands in them', async (t) => {
   const types = (resource: string, group = '') =>
     Object.fromEntries(
       toTable(rowOf(resource, group), [], { now }).columnDefinitions!.map(({ name, type }) => [name, type]),
@@ -287,5 +279,4 @@ t.test('the types of columns are what they are called, not what stands in them',
   t.match(types('replicasets', 'apps'), { Desired: 'integer', Current: 'integer' });
   t.match(types('cronjobs', 'batch'), { Suspend: 'boolean', Active: 'integer' });
   t.match(types('secrets'), { Data: 'string' });
-  t.end();
 });

@@ -2,7 +2,7 @@ import t from 'tap';
 import { canonicalCidr, cidrErrors, ipErrors } from './addresses.ts';
 import { create, update } from './testing/rules.ts';
 
-t.test('addresses and ranges that could mean something else', (t) => {
+t.test('addresses and ranges that could mean something else', async (t) => {
   for (const fine of ['10.0.0.1', '0.0.0.0', 'fd00::1', 'FD00:0:0::1']) t.same(ipErrors(fine), [], fine);
   t.same(ipErrors('010.0.0.1'), ['must not have leading 0s']);
   t.same(ipErrors('::ffff:1.2.3.4'), ['must not be an IPv4-mapped IPv6 address']);
@@ -16,10 +16,9 @@ t.test('addresses and ranges that could mean something else', (t) => {
     t.match(cidrErrors(bad)[0], /^must be a valid CIDR/, bad);
   }
   t.equal(canonicalCidr('FD00:0::/64'), 'fd00::/64');
-  t.end();
 });
 
-t.test('a range that was let in before may stay', (t) => {
+t.test('a range that was let in before may stay', async (t) => {
   const policy = (...ranges: string[]) => ({
     spec: { podSelector: {}, egress: [{ to: ranges.map((cidr) => ({ ipBlock: { cidr } })) }] },
   });
@@ -32,10 +31,9 @@ t.test('a range that was let in before may stay', (t) => {
   });
   t.same(create('services', balancer('10.0.0.5/24')), [`spec.LoadBalancerSourceRanges[0]: ${message}`]);
   t.same(update('services', balancer('10.0.0.5/24'), balancer('10.0.0.5/24')), []);
-  t.end();
 });
 
-t.test('source ranges in an annotation', (t) => {
+t.test('source ranges in an annotation', async (t) => {
   const key = 'service.beta.kubernetes.io/load-balancer-source-ranges';
   const service = (type: string, text: string) => ({
     metadata: { annotations: { [key]: text } },
@@ -44,5 +42,4 @@ t.test('source ranges in an annotation', (t) => {
   t.same(create('services', service('LoadBalancer', '10.0.0.0/8, 11.0.0.0/8')), []);
   t.match(create('services', service('LoadBalancer', 'all')), [/^metadata\.annotations\[.*\]: .*must be a valid CIDR/]);
   t.match(create('services', service('ClusterIP', '10.0.0.0/8')), [/may only be used when `type` is 'LoadBalancer'$/]);
-  t.end();
 });

@@ -2,7 +2,7 @@ import t from 'tap';
 import { oneOfEach } from '../testing/objects.ts';
 import { create, update } from './testing/rules.ts';
 
-t.test('autoscalers', (t) => {
+t.test('autoscalers', async (t) => {
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
   const refused = (spec: object) =>
     create('horizontalpodautoscalers', { spec: { scaleTargetRef, maxReplicas: 3, ...spec } }, 'autoscaling');
@@ -33,10 +33,9 @@ t.test('autoscalers', (t) => {
     'spec.behavior.scaleDown.policies[0].value: Invalid value: 0: must be greater than zero',
     'spec.behavior.scaleDown.policies[0].periodSeconds: Invalid value: 1801: must be less than or equal to 1800',
   ]);
-  t.end();
 });
 
-t.test('flow control', (t) => {
+t.test('flow control', async (t) => {
   const group = 'flowcontrol.apiserver.k8s.io';
   const rule = { verbs: ['get'], apiGroups: ['*'], resources: ['*'], namespaces: ['*'] };
   const schema = (more: object) => ({
@@ -58,10 +57,9 @@ t.test('flow control', (t) => {
   t.same(create('prioritylevelconfigurations', level({ type: 'Queue' }), group), [
     'spec.limited.limitResponse.queuing: Required value: must not be empty if limited.limitResponse.type is Limited',
   ]);
-  t.end();
 });
 
-t.test('storage', (t) => {
+t.test('storage', async (t) => {
   const group = 'storage.k8s.io';
   t.same(create('volumeattributesclasses', { driverName: 'd.example.com' }, group), [
     'parameters: Required value: must contain at least one key/value pair',
@@ -79,10 +77,9 @@ t.test('storage', (t) => {
   t.same(create('storageclasses', { provisioner: 'p', allowedTopologies: [topology] }, group), [
     'allowedTopologies[0].matchLabelExpressions[0].values[1]: Duplicate value: "a"',
   ]);
-  t.end();
 });
 
-t.test('the addresses of a service', (t) => {
+t.test('the addresses of a service', async (t) => {
   const ports = [{ port: 80 }];
   const service = (spec: object) => create('services', { spec: { ports, ...spec } });
   t.same(service({ clusterIPs: ['10.0.0.1'] }), [
@@ -113,10 +110,9 @@ t.test('the addresses of a service', (t) => {
     'spec.clusterIPs[0]: Invalid value: ["10.0.0.2"]: may not change once set',
     'spec.ipFamilyPolicy: Invalid value: "PreferDualStack": must be set to \'SingleStack\' when releasing the secondary clusterIP',
   ]);
-  t.end();
 });
 
-t.test('limits and quotas', (t) => {
+t.test('limits and quotas', async (t) => {
   const limits = [{ type: 'Container', min: { cpu: '1' }, max: { cpu: '2' }, maxLimitRequestRatio: { cpu: '3' } }];
   t.same(create('limitranges', { spec: { limits } }), [
     'spec.limits[0].maxLimitRequestRatio[cpu]: Invalid value: "3": ratio 3 is greater than max/min = 2.000000',
@@ -125,10 +121,9 @@ t.test('limits and quotas', (t) => {
     create('resourcequotas', { spec: { scopeSelector: { matchExpressions: [{ scopeName, operator, values }] } } });
   t.match(quota('BestEffort', 'In', ['a']), [/^spec.scopeSelector.matchExpressions.operator: .*must be 'Exists' when/]);
   t.same(quota('PriorityClass', 'In', ['a']), []);
-  t.end();
 });
 
-t.test('policies that change objects', (t) => {
+t.test('policies that change objects', async (t) => {
   const group = 'admissionregistration.k8s.io';
   const rule = (operation: string) => ({
     resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: [operation], resources: ['pods'] }],
@@ -159,10 +154,9 @@ t.test('policies that change objects', (t) => {
     'spec.paramRef.parameterNotFoundAction: Required value',
     'spec.matchResources.resourceRules.operations: Unsupported value: "DELETE": supported values: "*", "CONNECT", "CREATE", "UPDATE"',
   ]);
-  t.end();
 });
 
-t.test('what the original refuses is refused in its words', (t) => {
+t.test('what the original refuses is refused in its words', async (t) => {
   const hook = (more: object) => ({
     webhooks: [
       {
@@ -251,5 +245,4 @@ t.test('what the original refuses is refused in its words', (t) => {
   ] as [string, string, object, ...string[]][]) {
     t.same(create(resource, object, group), refusals, `${resource} ${JSON.stringify(object)}`);
   }
-  t.end();
 });

@@ -30,7 +30,7 @@ function over(full: unknown, sparse: unknown): unknown {
   return { ...full, ...Object.fromEntries(entries) };
 }
 
-t.test('whatever a request leaves out, the rules say so and do not fail', (t) => {
+t.test('whatever a request leaves out, the rules say so and do not fail', async (t) => {
   let tried = 0;
   for (const { handle, statusStrategy } of resourceRows) {
     const { group, resource, definition } = handle;
@@ -53,5 +53,4 @@ t.test('whatever a request leaves out, the rules say so and do not fail', (t) =>
     }
   }
   t.ok(tried > 1000, `${tried} objects`);
-  t.end();
 });

@@ -4,7 +4,7 @@ import { updateStatus } from './testing/rules.ts';
 const template = { metadata: { labels: { app: 'a' } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
 const workload = { spec: { selector: { matchLabels: { app: 'a' } }, template } };
 
-t.test('counts of pods', (t) => {
+t.test('counts of pods', async (t) => {
   const change = (resource: string, to: object, from: object = {}) =>
     updateStatus(resource, workload, from, to, 'apps');
   const counts = { replicas: 3, readyReplicas: 2, availableReplicas: 1 };
@@ -26,7 +26,6 @@ t.test('counts of pods', (t) => {
     'status.numberReady: Invalid value: -1: must be greater than or equal to 0',
     'status.collisionCount: Invalid value: 0: cannot be decremented',
   ]);
-  t.end();
 });
 
 const [start, end] = ['2026-01-01T00:00:00Z', '2026-01-01T00:01:00Z'];
@@ -36,7 +35,7 @@ const job = (spec: object = {}) => ({
 });
 const change = (from: object, to: object, spec: object = {}) => updateStatus('jobs', job(spec), from, to, 'batch');
 
-t.test('how a Job ends', (t) => {
+t.test('how a Job ends', async (t) => {
   const complete = { startTime: start, completionTime: end, ...conditions('SuccessCriteriaMet', 'Complete') };
   t.same(change({ startTime: start, active: 1 }, complete), []);
   t.same(change({ startTime: start }, { startTime: start, ...conditions('FailureTarget', 'Failed') }), []);
@@ -60,10 +59,9 @@ t.test('how a Job ends', (t) => {
   ]);
   const old = { startTime: start, ...conditions('Complete'), active: 1 };
   t.same(change(old, { ...old, succeeded: 1 }), [], 'what is not touched may stay');
-  t.end();
 });
 
-t.test('how a Job goes on', (t) => {
+t.test('how a Job goes on', async (t) => {
   t.same(change({ failed: 2, succeeded: 2 }, { failed: 1, succeeded: 1 }), [
     'status.failed: Invalid value: 1: cannot decrease the failed counter',
     'status.succeeded: Invalid value: 1: cannot decrease the succeeded counter',
@@ -77,10 +75,9 @@ t.test('how a Job goes on', (t) => {
     'status.uncountedTerminatedPods.succeeded[1]: Invalid value: "": must not be empty',
     'status.uncountedTerminatedPods.failed[0]: Duplicate value: "a"',
   ]);
-  t.end();
 });
 
-t.test('the indexes of a Job', (t) => {
+t.test('the indexes of a Job', async (t) => {
   const indexed = { completionMode: 'Indexed', completions: 5, parallelism: 5, backoffLimitPerIndex: 1 };
   t.same(change({ succeeded: 4 }, { succeeded: 2, completedIndexes: '0,2', failedIndexes: '1,3-4' }, indexed), []);
   t.same(change({}, { completedIndexes: '0-2,4', failedIndexes: '3-4' }, indexed), [
@@ -93,10 +90,9 @@ t.test('the indexes of a Job', (t) => {
     'status.completedIndexes: Invalid value: "0": cannot set non-empty completedIndexes when non-indexed completion mode',
     'status.failedIndexes: Invalid value: "": cannot set non-null failedIndexes when backoffLimitPerIndex is null',
   ]);
-  t.end();
 });
 
-t.test('containers that ended run again only where a policy or a rule says so', (t) => {
+t.test('containers that ended run again only where a policy or a rule says so', async (t) => {
   const rule = { action: 'Restart', exitCodes: { operator: 'In', values: [42] } };
   const ends = (exitCode: number, container: object = {}, restartPolicy = 'Never') =>
     updateStatus(
@@ -112,5 +108,4 @@ t.test('containers that ended run again only where a policy or a rule says so', 
   t.same(ends(42, { restartPolicy: 'Never', restartPolicyRules: [rule] }), []);
   t.same(ends(41, { restartPolicy: 'Never', restartPolicyRules: [rule] }), refused);
   t.same(ends(1, { restartPolicy: 'Never' }, 'Always'), refused);
-  t.end();
 });

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import { unifiedDiff } from './unified-diff.ts';
 
-t.test('a unified diff of what changed, three lines around it', (t) => {
+t.test('a unified diff of what changed, three lines around it', async (t) => {
   const spec = { containers: [{ name: 'a', image: 'i' }], dnsPolicy: 'Default', nodeSelector: { disk: 'ssd' } };
   t.equal(
     unifiedDiff('core.v1.PodSpec', spec, { ...spec, dnsPolicy: 'None' }),
@@ -22,7 +22,6 @@ t.test('a unified diff of what changed, three lines around it', (t) => {
   t.equal(unifiedDiff('core.v1.PodSpec', { a: 1 }, { a: 1 }), '');
   const { dnsPolicy, ...rest } = spec;
   t.equal(unifiedDiff('core.v1.PodSpec', spec, { dnsPolicy, ...rest }), '', 'in another order');
-  t.end();
 });
 
 t.test('the lines without `+` are those before, the lines without `-` those after', async () => {

@@ -11,7 +11,7 @@ const withContainer = (more: object) => ({ spec: { containers: [{ ...container, 
 const template = { metadata: { labels: { app: 'a' } }, spec: { containers: [container] } };
 const selector = { matchLabels: { app: 'a' } };
 
-t.test('what is right is let through', (t) => {
+t.test('what is right is let through', async (t) => {
   t.same(create('pods', podSpec()), []);
   t.same(create('deployments', { spec: { selector, template } }, 'apps'), []);
   t.same(create('services', { spec: { ports: [{ port: 80 }], selector: { app: 'a' } } }), []);
@@ -19,10 +19,9 @@ t.test('what is right is let through', (t) => {
   t.same(create('jobs', { spec: { template: { spec: { ...template.spec, restartPolicy: 'Never' } } } }, 'batch'), []);
   t.same(create('namespaces', {}), []);
   t.same(create('secrets', { stringData: { a: 'b' } }), []);
-  t.end();
 });
 
-t.test('metadata', (t) => {
+t.test('metadata', async (t) => {
   t.same(create('configmaps', { metadata: { name: 'Foo_Bar' } }), [
     `metadata.name: Invalid value: "Foo_Bar": a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')`,
   ]);
@@ -48,10 +47,9 @@ t.test('metadata', (t) => {
   t.same(create('roles', { metadata: { name: 'a:b/c' } }, 'rbac.authorization.k8s.io'), [
     `metadata.name: Invalid value: "a:b/c": may not contain '/'`,
   ]);
-  t.end();
 });
 
-t.test('pods', (t) => {
+t.test('pods', async (t) => {
   t.same(create('pods', { spec: {} }), ['spec.containers: Required value']);
   t.same(create('pods', { spec: { containers: [{ name: 'c' }] } }), ['spec.containers[0].image: Required value']);
   t.same(create('pods', { spec: { containers: [container, container] } }), [
@@ -90,10 +88,9 @@ t.test('pods', (t) => {
   t.same(create('pods', podSpec({ tolerations: [{ operator: 'Equal' }] })), [
     'spec.tolerations[0].operator: Invalid value: "Equal": operator must be Exists when `key` is empty, which means "match all values and all keys"',
   ]);
-  t.end();
 });
 
-t.test('pod updates', (t) => {
+t.test('pod updates', async (t) => {
   t.same(update('pods', podSpec(), withContainer({ image: 'other' })), []);
   const refused = update('pods', podSpec({ nodeName: 'a' }), podSpec({ nodeName: 'b' }));
   t.equal(refused.length, 1);
@@ -110,10 +107,9 @@ t.test('pod updates', (t) => {
   t.same(update('pods', podSpec({ tolerations: [toleration] }), podSpec()), [
     'spec.tolerations: Forbidden: existing toleration can not be modified except its tolerationSeconds',
   ]);
-  t.end();
 });
 
-t.test('workloads', (t) => {
+t.test('workloads', async (t) => {
   const mismatch =
     'spec.template.metadata.labels: Invalid value: {"app":"a"}: `selector` does not match template `labels`';
   t.same(create('deployments', { spec: { template } }, 'apps'), ['spec.selector: Required value', mismatch]);
@@ -171,10 +167,9 @@ t.test('workloads', (t) => {
     'spec.schedule: Invalid value: "61 * * * *": end of range (61) above maximum (59): 61',
   ]);
   t.same(create('cronjobs', { spec: { schedule: '*/5 1-3 * jan mon', jobTemplate } }, 'batch'), []);
-  t.end();
 });
 
-t.test('stateful sets', (t) => {
+t.test('stateful sets', async (t) => {
   const refusal = (spec: object, metadata: object = {}) =>
     create('statefulsets', { metadata, spec: { selector, template, ...spec } }, 'apps');
   t.same(refusal({}, { name: 'a.b' }), ['metadata.name: Invalid value: "a.b": must not contain dots']);
@@ -189,10 +184,9 @@ t.test('stateful sets', (t) => {
   t.same(refusal({ volumeClaimTemplates: [claim] }), [
     'spec.volumeClaimTemplates[0].spec.resources[storage]: Required value',
   ]);
-  t.end();
 });
 
-t.test('services, config, roles, ingress, budgets', (t) => {
+t.test('services, config, roles, ingress, budgets', async (t) => {
   t.same(create('services', { spec: {} }), ['spec.ports: Required value']);
   t.same(create('services', { spec: { ports: [{ port: 80 }, { port: 81 }] } }), [
     'spec.ports[0].name: Required value',
@@ -241,18 +235,16 @@ t.test('services, config, roles, ingress, budgets', (t) => {
   t.same(create('poddisruptionbudgets', { spec: { minAvailable: 1, maxUnavailable: 1 } }, 'policy'), [
     'spec: Invalid value: {"MinAvailable":1,"Selector":null,"MaxUnavailable":1,"UnhealthyPodEvictionPolicy":null}: minAvailable and maxUnavailable cannot be both set',
   ]);
-  t.end();
 });
 
-t.test('values as the original keeps them', (t) => {
+t.test('values as the original keeps them', async (t) => {
   const taint = { key: 'a', effect: 'NoSchedule' };
   t.same(create('nodes', { spec: { taints: [taint, taint] } }), [
     'metadata.taints[1]: Duplicate value: {"Key":"a","Value":"","Effect":"NoSchedule","TimeAdded":null}: taints must be unique by key and effect pair',
   ]);
-  t.end();
 });
 
-t.test('the refusal as a whole', (t) => {
+t.test('the refusal as a whole', async (t) => {
   const { handle, validate } = rowOf('deployments', 'apps');
   const errors = validate!(created('deployments', { spec: { replicas: -1, template } }, 'apps'), context);
   const error = invalidError(handle, 'x', errors);
@@ -279,15 +271,13 @@ t.test('the refusal as a whole', (t) => {
       },
     ],
   });
-  t.end();
 });
 
-t.test('no rule stumbles over an object that says nothing', (t) => {
+t.test('no rule stumbles over an object that says nothing', async (t) => {
   for (const row of resourceRows) {
     const { object } = decodeObject<KubernetesObject>(row.handle.definition, { metadata: { name: 'x' } });
     row.defaults?.(object);
     row.prepareForCreate?.(object, context);
     t.ok(Array.isArray(row.validate!(object, context)), row.handle.kind);
   }
-  t.end();
 });

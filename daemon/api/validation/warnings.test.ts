@@ -10,7 +10,7 @@ function warnings(resource: string, object: object, group = ''): string[] {
 
 const container = { name: 'c', image: 'i' };
 
-t.test('what is most likely not meant', (t) => {
+t.test('what is most likely not meant', async (t) => {
   t.same(warnings('pods', { spec: { containers: [container] } }), []);
   t.same(
     warnings('pods', {
@@ -47,10 +47,9 @@ t.test('what is most likely not meant', (t) => {
   t.same(warnings('services', { spec: { type: 'ClusterIP', externalName: 'a' } }), [
     'spec.externalName is ignored when spec.type is not "ExternalName"',
   ]);
-  t.end();
 });
 
-t.test('what is deprecated, or will not do what it says', (t) => {
+t.test('what is deprecated, or will not do what it says', async (t) => {
   const spec = { type: 'LoadBalancer', externalIPs: ['1.2.3.4'], trafficDistribution: 'PreferClose' };
   t.same(warnings('services', { spec: { ...spec, loadBalancerSourceRanges: ['FD00::/64'] } }), [
     'spec.externalIPs is deprecated and may no longer be implemented in some clusters',
@@ -75,7 +74,6 @@ t.test('what is deprecated, or will not do what it says', (t) => {
     /preferredDuringSchedulingIgnoredDuringExecution\[0\]\.preference\.matchExpressions\[0\]\.values\[0\]: b c is invalid, a valid label/,
     'spec.containers[0].ports[0]: hostIP set without hostPort: {Name: HostPort:0 ContainerPort:80 Protocol:UDP HostIP:10.0.0.1}',
   ]);
-  t.end();
 });
 
 t.test('certificates and keys that no server could use', async (t) => {

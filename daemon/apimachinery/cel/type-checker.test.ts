@@ -55,7 +55,6 @@ const table: readonly (readonly [string, string])[] = [
   ],
 ];
 
-t.test('expressions have the types, and the faults, that CEL gives them', (t) => {
+t.test('expressions have the types, and the faults, that CEL gives them', async (t) => {
   for (const [expression, wanted] of table) t.equal(told(expression), wanted, expression);
-  t.end();
 });

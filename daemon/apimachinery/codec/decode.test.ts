@@ -144,11 +144,10 @@ t.test('the result shares nothing with what it was made from', async (t) => {
   t.strictSame(source, { metadata: { labels: { a: 'b' }, managedFields: [{ fieldsV1: { 'f:spec': {} } }] } });
 });
 
-t.test('amounts of resources are rounded up to thousandths', (t) => {
+t.test('amounts of resources are rounded up to thousandths', async (t) => {
   const resources = { limits: { cpu: '0.0001', memory: '100m' }, requests: { cpu: '1500u' } };
   const { object } = decodeObject('io.k8s.api.core.v1.Container', { name: 'c', resources });
   t.match(object, { resources: { limits: { cpu: '1m', memory: '100m' }, requests: { cpu: '2m' } } });
-  t.end();
 });
 
 t.test('a key called __proto__ is a key', async (t) => {

@@ -28,17 +28,16 @@ const podDefaults = {
   schedulerName: 'default-scheduler',
 };
 
-t.test('pull policy by tag', (t) => {
+t.test('pull policy by tag', async (t) => {
   for (const image of ['nginx', 'nginx:latest', 'a.b:5000/c/nginx', 'a.b:5000/nginx:latest']) {
     t.equal(defaultPullPolicy(image), 'Always', image);
   }
   for (const image of ['nginx:1', 'a.b:5000/c/nginx:1', 'nginx@sha256:00', 'nginx:latest@sha256:00']) {
     t.equal(defaultPullPolicy(image), 'IfNotPresent', image);
   }
-  t.end();
 });
 
-t.test('a pod', (t) => {
+t.test('a pod', async (t) => {
   const container = {
     name: 'c',
     image: 'nginx:1',
@@ -84,10 +83,9 @@ t.test('a pod', (t) => {
   const hasty = { spec: { terminationGracePeriodSeconds: -1, containers: [] } };
   t.match(defaulted('pods', hasty), { spec: { terminationGracePeriodSeconds: 1 } });
   t.match(defaulted('podtemplates', { template: hasty }), { template: hasty }, 'a template keeps what it was given');
-  t.end();
 });
 
-t.test('a pod with resources of its own', (t) => {
+t.test('a pod with resources of its own', async (t) => {
   const whole = (resources: object, ...requests: object[]) => {
     const containers = requests.map((own, index) => ({ name: `c${index}`, resources: { requests: own } }));
     const { spec } = defaulted('pods', { spec: { resources, containers } }) as { spec: { resources: object } };
@@ -97,10 +95,9 @@ t.test('a pod with resources of its own', (t) => {
   t.same(whole({ limits }, { cpu: '100m' }, { cpu: '1' }), { limits, requests: { cpu: '1100m', memory: '1Gi' } });
   t.same(whole({ requests: { cpu: '1' } }, { memory: '1Gi' }), { requests: { cpu: '1' } }, 'no limits');
   t.same(whole({}, { memory: '1Gi' }), {});
-  t.end();
 });
 
-t.test('workloads', (t) => {
+t.test('workloads', async (t) => {
   const template = { spec: { containers: [{ name: 'c', image: 'nginx:1' }] } };
   const defaultTemplate = {
     metadata: {},
@@ -152,10 +149,9 @@ t.test('workloads', (t) => {
       failedJobsHistoryLimit: 1,
     },
   );
-  t.end();
 });
 
-t.test('services', (t) => {
+t.test('services', async (t) => {
   t.same(defaulted('services', { spec: { ports: [{ port: 80 }] } })['spec'], {
     ports: [{ port: 80, protocol: 'TCP', targetPort: 80 }],
     sessionAffinity: 'None',
@@ -167,10 +163,9 @@ t.test('services', (t) => {
     allocateLoadBalancerNodePorts: true,
     sessionAffinityConfig: { clientIP: { timeoutSeconds: 10_800 } },
   });
-  t.end();
 });
 
-t.test('the rest', (t) => {
+t.test('the rest', async (t) => {
   t.same(defaulted('secrets', { stringData: { a: 'b' }, data: { c: 'ZA==' } }), {
     metadata: { name: 'x' },
     data: { c: 'ZA==', a: 'Yg==' },
@@ -220,14 +215,12 @@ t.test('the rest', (t) => {
       },
     },
   );
-  t.end();
 });
 
-t.test("a node's first range stands in both fields", (t) => {
+t.test("a node's first range stands in both fields", async (t) => {
   const both = { podCIDR: '10.0.1.0/24', podCIDRs: ['10.0.1.0/24'] };
   const differing = { podCIDR: '10.0.1.0/24', podCIDRs: ['10.0.2.0/24', 'fd00::/64'] };
   for (const spec of [{ podCIDR: '10.0.1.0/24' }, { podCIDRs: ['10.0.1.0/24'] }, both, differing]) {
     t.match(defaulted('nodes', { spec }), { spec: both });
   }
-  t.end();
 });

@@ -7,7 +7,7 @@ const template = { spec: { containers: [{ name: 'c', image: 'nginx' }], restartP
 const job = (spec: object) => ({ spec: { template, ...spec } });
 const refused = (spec: object) => create('jobs', job(spec), 'batch');
 
-t.test('failure policies', (t) => {
+t.test('failure policies', async (t) => {
   const rules = (...list: object[]) => ({ podFailurePolicy: { rules: list } });
   const codes = (values: number[], more: object = {}) => ({ onExitCodes: { operator: 'In', values, ...more } });
   t.same(refused(rules({ action: 'FailJob', ...codes([1, 42]) })), []);
@@ -26,10 +26,9 @@ t.test('failure policies', (t) => {
   t.same(refused({ podReplacementPolicy: 'TerminatingOrFailed', ...rules({ action: 'FailJob', ...codes([1]) }) }), [
     'spec.podReplacementPolicy: Unsupported value: "TerminatingOrFailed": supported values: "Failed"',
   ]);
-  t.end();
 });
 
-t.test('success policies and indexes', (t) => {
+t.test('success policies and indexes', async (t) => {
   const indexed = (rule: object) => ({
     completionMode: 'Indexed',
     completions: 5,
@@ -57,10 +56,9 @@ t.test('success policies and indexes', (t) => {
   t.same(update('jobs', size(2, 2), size(3, 2), 'batch'), [
     'spec.completions: Invalid value: 3: can only be modified in tandem with spec.parallelism',
   ]);
-  t.end();
 });
 
-t.test('a suspended job may change where its pods go and what they ask for', (t) => {
+t.test('a suspended job may change where its pods go and what they ask for', async (t) => {
   const container = { name: 'c', image: 'i' };
   const job = (pod: object, more: object = {}) => ({
     spec: { suspend: true, template: { spec: { restartPolicy: 'Never', containers: [container], ...pod } } },
@@ -81,10 +79,9 @@ t.test('a suspended job may change where its pods go and what they ask for', (t)
   t.match(change({ containers: [{ name: 'c', image: 'other' }] }), [/^spec\.template\.spec: .*: field is immutable$/]);
   const running = { ...job({}), spec: { ...job({}).spec, suspend: false } };
   t.match(change(larger, running), [/^spec\.template: .*: field is immutable$/]);
-  t.end();
 });
 
-t.test('the time zone in a schedule', (t) => {
+t.test('the time zone in a schedule', async (t) => {
   const cron = (schedule: string, timeZone?: string) => ({
     spec: { schedule, ...(timeZone && { timeZone }), jobTemplate: { spec: { template } } },
   });
@@ -92,7 +89,6 @@ t.test('the time zone in a schedule', (t) => {
   t.match(create('cronjobs', old, 'batch'), [/^spec\.schedule: .*: cannot use TZ or CRON_TZ in schedule/]);
   t.same(update('cronjobs', old, cron('TZ=UTC 2 * * * *'), 'batch'), [], 'what has one may keep it');
   t.match(update('cronjobs', old, cron('TZ=UTC 2 * * * *', 'UTC'), 'batch'), [/cannot use both timeZone field and TZ/]);
-  t.end();
 });
 
 t.test('a Job from before Kubernetes 1.27 can be updated without the prefixed labels', async (t) => {

@@ -17,7 +17,7 @@ const approve = (from: object, to: object): string[] => {
 };
 const report = (from: object, to: object) => updateStatus(resource, { spec }, from, to, group);
 
-t.test('through approval any condition can be set, and none of those that last be taken back', (t) => {
+t.test('through approval any condition can be set, and none of those that last be taken back', async (t) => {
   t.same(approve({}, having(condition('Approved'), condition('Seen', 'Unknown'))), []);
   t.same(approve(having(condition('Approved')), {}), [
     'status.conditions: Forbidden: updates may not remove a condition of type "Approved"',
@@ -31,10 +31,9 @@ t.test('through approval any condition can be set, and none of those that last b
     'status.conditions[2].status: Unsupported value: "x": supported values: "False", "True", "Unknown"',
     'status.conditions[2].type: Duplicate value: "a"',
   ]);
-  t.end();
 });
 
-t.test('through the status nothing is decided, and a certificate is given once', (t) => {
+t.test('through the status nothing is decided, and a certificate is given once', async (t) => {
   t.same(report({}, having(condition('Failed'))), []);
   t.same(report({}, having(condition('Approved'))), [
     'status.conditions: Forbidden: updates may not add a condition of type "Approved"',
@@ -48,5 +47,4 @@ t.test('through the status nothing is decided, and a certificate is given once',
     report({ certificate }, { certificate: 'bmV3' }).at(-1),
     /updates may not modify existing certificate content/,
   );
-  t.end();
 });

@@ -14,7 +14,7 @@ const volumeOf = (source: object) => ({
 const volume = (more: object) => volumeOf({ hostPath: { path: '/data' }, ...more });
 const affinity = (...nodeSelectorTerms: object[]) => ({ nodeAffinity: { required: { nodeSelectorTerms } } });
 
-t.test('volumes', (t) => {
+t.test('volumes', async (t) => {
   t.same(create('persistentvolumes', volume(affinity(zone))), []);
   t.same(create('persistentvolumes', volume({ nodeAffinity: {} })), [
     'spec.nodeAffinity.required: Required value: must specify required node constraints',
@@ -32,10 +32,9 @@ t.test('volumes', (t) => {
     'spec.volumeAttributesClassName: Required value: an empty string is disallowed',
     'spec.csi: Required value: has to be specified when using volumeAttributesClassName',
   ]);
-  t.end();
 });
 
-t.test('volumes of other makers name what a node needs to find them', (t) => {
+t.test('volumes of other makers name what a node needs to find them', async (t) => {
   const withVolume = (source: object) => ({
     spec: { containers: [{ name: 'c', image: 'i' }], volumes: [{ name: 'v', ...source }] },
   });
@@ -62,10 +61,9 @@ t.test('volumes of other makers name what a node needs to find them', (t) => {
   t.same(create('persistentvolumes', volume({ hostPath: { path: '/' }, persistentVolumeReclaimPolicy: 'Recycle' })), [
     "spec.persistentVolumeReclaimPolicy: Forbidden: may not be 'recycle' for a hostPath mount of '/'",
   ]);
-  t.end();
 });
 
-t.test('a volume that changes', (t) => {
+t.test('a volume that changes', async (t) => {
   t.same(update('persistentvolumes', volume({}), volume(affinity(zone))), [], 'affinity may be added');
   t.same(update('persistentvolumes', volume(affinity(zone)), volume({})), [
     'nodeAffinity: Invalid value: null: field is immutable, except for updating from beta label to GA',
@@ -83,14 +81,13 @@ t.test('a volume that changes', (t) => {
   t.same(update('persistentvolumes', classed, bare), [
     'spec.volumeAttributesClassName: Forbidden: update from non-nil value to nil is forbidden',
   ]);
-  t.end();
 });
 
 const claim = (more: object = {}, storage = '2Gi') => ({
   spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } }, ...more },
 });
 
-t.test('what a claim is filled from', (t) => {
+t.test('what a claim is filled from', async (t) => {
   const snapshot = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 's' };
   const other = { kind: 'PersistentVolumeClaim', name: 'c' };
   t.same(create('persistentvolumeclaims', claim({ dataSource: snapshot })), []);
@@ -115,10 +112,9 @@ t.test('what a claim is filled from', (t) => {
   t.match(create('persistentvolumeclaims', claim({ volumeAttributesClassName: 'A' })), [
     /^spec.volumeAttributesClassName: Invalid value: "A": a lowercase RFC 1123 subdomain/,
   ]);
-  t.end();
 });
 
-t.test('a claim that changes', (t) => {
+t.test('a claim that changes', async (t) => {
   const fixed =
     'spec: Forbidden: spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims';
   const change = (from: object, to: object) =>
@@ -130,10 +126,9 @@ t.test('a claim that changes', (t) => {
   t.same(change(claim(), claim({}, '3Gi')), [fixed]);
   t.same(change(claim({ accessModes: ['ReadWriteOnce'] }), claim({ accessModes: ['ReadOnlyMany'] })), [fixed]);
   t.same(change(claim({ volumeAttributesClassName: 'a' }), claim({ volumeAttributesClassName: 'b' })), [fixed]);
-  t.end();
 });
 
-t.test('a bound claim that changes', (t) => {
+t.test('a bound claim that changes', async (t) => {
   const bound = (object: object, currentVolumeAttributesClassName?: string) => ({
     ...(created('persistentvolumeclaims', object) as unknown as PersistentVolumeClaim),
     status: { phase: 'Bound', capacity: { storage: '1Gi' }, currentVolumeAttributesClassName },
@@ -156,10 +151,9 @@ t.test('a bound claim that changes', (t) => {
     [],
     'a class that is not applied yet may be taken back',
   );
-  t.end();
 });
 
-t.test('the status of a claim', (t) => {
+t.test('the status of a claim', async (t) => {
   const status = { capacity: { storage: '-1Gi' }, allocatedResourceStatuses: { cpu: 'Growing' } };
   const errors: Errors = [];
   const whole = { ...created('persistentvolumeclaims', claim()), status } as unknown as PersistentVolumeClaim;
@@ -172,5 +166,4 @@ t.test('the status of a claim', (t) => {
       'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "ControllerResizeInProgress", "ControllerResizeInfeasible", "NodeResizeInProgress", "NodeResizeInfeasible", "NodeResizePending"',
     ],
   );
-  t.end();
 });

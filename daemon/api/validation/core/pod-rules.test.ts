@@ -5,7 +5,7 @@ const container = { name: 'c', image: 'nginx' };
 const withSpec = (more: object, metadata: object = {}) => ({ metadata, spec: { containers: [container], ...more } });
 const contained = (more: object) => withSpec({ containers: [{ ...container, ...more }] });
 
-t.test('names of resources', (t) => {
+t.test('names of resources', async (t) => {
   const limits = (name: string) =>
     create('pods', contained({ resources: { limits: { [name]: '1' } } })).filter((clause) => clause.includes('limits'));
   const refusal = (name: string, why: string) =>
@@ -18,10 +18,9 @@ t.test('names of resources', (t) => {
     refusal('gpu', 'must be a standard resource type or fully qualified'),
     refusal('gpu', 'must be a standard resource for containers'),
   ]);
-  t.end();
 });
 
-t.test('security contexts', (t) => {
+t.test('security contexts', async (t) => {
   t.same(create('pods', withSpec({ securityContext: { seccompProfile: { type: 'Localhost' } } })), [
     'spec.securityContext.seccompProfile.localhostProfile: Required value: must be set when seccomp type is Localhost',
   ]);
@@ -48,10 +47,9 @@ t.test('security contexts', (t) => {
   t.same(create('pods', withSpec({ os: { name: 'linux' }, securityContext: { windowsOptions: {} } })), [
     'spec.securityContext.windowsOptions: Forbidden: windows options cannot be set for a linux pod',
   ]);
-  t.end();
 });
 
-t.test('annotations that the system reads', (t) => {
+t.test('annotations that the system reads', async (t) => {
   const cost = (text: string) => withSpec({}, { annotations: { 'controller.kubernetes.io/pod-deletion-cost': text } });
   t.same(create('pods', cost('-10')), []);
   t.same(create('pods', cost('+10')), [
@@ -79,10 +77,9 @@ t.test('annotations that the system reads', (t) => {
   t.same(update('pods', mirror, withSpec({ nodeName: 'n' })), [
     'metadata.annotations[kubernetes.io/config.mirror]: Forbidden: may not remove or update mirror pod annotation',
   ]);
-  t.end();
 });
 
-t.test('mounts that cannot be written anywhere below', (t) => {
+t.test('mounts that cannot be written anywhere below', async (t) => {
   const mounted = (mount: object) => {
     const volumeMounts = [{ name: 'v', mountPath: '/v', ...mount }];
     return create('pods', { spec: { ...contained({ volumeMounts }).spec, volumes: [{ name: 'v', emptyDir: {} }] } });
@@ -96,10 +93,9 @@ t.test('mounts that cannot be written anywhere below', (t) => {
   t.same(mounted({ recursiveReadOnly: 'Yes' }), [
     `${at}: Unsupported value: "Yes": supported values: "Disabled", "Enabled", "IfPossible"`,
   ]);
-  t.end();
 });
 
-t.test('files of the pod itself', (t) => {
+t.test('files of the pod itself', async (t) => {
   const volume = (source: object) => create('pods', withSpec({ volumes: [{ name: 'v', ...source }] }));
   const path = 'a';
   const projected = (...sources: object[]) => volume({ projected: { sources } });
@@ -116,10 +112,9 @@ t.test('files of the pod itself', (t) => {
   ]);
   const volumeMounts = [{ name: 'v', mountPath: '/v', subPath: '..data' }];
   t.same(create('pods', { spec: { ...contained({ volumeMounts }).spec, volumes: [{ name: 'v', emptyDir: {} }] } }), []);
-  t.end();
 });
 
-t.test('variables out of files', (t) => {
+t.test('variables out of files', async (t) => {
   const refused = (valueFrom: object, volume: object = { emptyDir: {} }) => {
     const { spec } = contained({ env: [{ name: 'A', valueFrom }] });
     return create('pods', { spec: { ...spec, volumes: [{ name: 'v', ...volume }] } });
@@ -137,10 +132,9 @@ t.test('variables out of files', (t) => {
   t.same(refused({}), [
     `${at}: Invalid value: "": must specify one of: \`fieldRef\`, \`resourceFieldRef\`, \`configMapKeyRef\`, \`secretKeyRef\` or \`fileKeyRef\``,
   ]);
-  t.end();
 });
 
-t.test('claims that come and go with a pod', (t) => {
+t.test('claims that come and go with a pod', async (t) => {
   const volume = (volumeClaimTemplate: object) =>
     withSpec({ volumes: [{ name: 'v', ephemeral: { volumeClaimTemplate } }] });
   const at = 'spec.volumes[0].ephemeral.volumeClaimTemplate';
@@ -150,10 +144,9 @@ t.test('claims that come and go with a pod', (t) => {
     `${at}.metadata.name: Forbidden: cannot be set`,
     `${at}.spec.resources[storage]: Required value`,
   ]);
-  t.end();
 });
 
-t.test('names, restarts and label keys', (t) => {
+t.test('names, restarts and label keys', async (t) => {
   t.same(create('pods', withSpec({ dnsConfig: { searches: ['a_b.example.com.', '.'] } })), []);
   t.match(create('pods', withSpec({ dnsConfig: { searches: ['A'] } })), [/^spec\.dnsConfig\.searches\[0\]: /]);
   t.same(create('pods', contained({ restartPolicy: 'Sometimes' })), [
@@ -170,10 +163,9 @@ t.test('names, restarts and label keys', (t) => {
     'metadata.finalizers[0]: Invalid value: "mine": name is neither a standard finalizer name nor is it fully qualified',
   ]);
   t.same(create('leases', { metadata: { finalizers: ['mine'] } }, 'coordination.k8s.io'), []);
-  t.end();
 });
 
-t.test('a gated pod may change where it can run, not beside whom', (t) => {
+t.test('a gated pod may change where it can run, not beside whom', async (t) => {
   const gated = (affinity: object) => withSpec({ schedulingGates: [{ name: 'g' }], affinity });
   const terms = [{ matchExpressions: [{ key: 'a', operator: 'Exists' }] }];
   const node = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } } };
@@ -195,10 +187,9 @@ t.test('a gated pod may change where it can run, not beside whom', (t) => {
     `${at}: Invalid value: null: no additions/deletions to non-empty NodeSelectorTerms list are allowed`,
   ]);
   t.match(update('pods', gated({}), gated(beside)), [/^spec: Forbidden: pod updates may not change fields other than/]);
-  t.end();
 });
 
-t.test('names for hosts, and what a pod needs beside its containers', (t) => {
+t.test('names for hosts, and what a pod needs beside its containers', async (t) => {
   t.same(create('pods', withSpec({ hostnameOverride: 'a.b', hostNetwork: true })), [
     'spec.hostnameOverride: Forbidden: may not be specified when hostNetwork is true',
   ]);
@@ -206,10 +197,9 @@ t.test('names for hosts, and what a pod needs beside its containers', (t) => {
     'spec.overhead.limits[gpu]: Invalid value: "gpu": must be a standard resource type or fully qualified',
     'spec.overhead.limits[gpu]: Invalid value: "gpu": must be a standard resource for containers',
   ]);
-  t.end();
 });
 
-t.test('what an update may not change', (t) => {
+t.test('what an update may not change', async (t) => {
   const deadline = (activeDeadlineSeconds?: number) =>
     withSpec({ ...(activeDeadlineSeconds && { activeDeadlineSeconds }) });
   t.same(update('pods', deadline(5), deadline(4)), []);
@@ -225,10 +215,9 @@ t.test('what an update may not change', (t) => {
     [padded, padded],
     'the original says it twice',
   );
-  t.end();
 });
 
-t.test('debug containers stay as they are', (t) => {
+t.test('debug containers stay as they are', async (t) => {
   const debug = (...names: string[]) =>
     withSpec({ ephemeralContainers: names.map((name) => ({ name, image: 'i', command: ['a'] })) });
   const through = (from: object, to: object) => updateThrough('ephemeralcontainers', 'pods', from, to);
@@ -239,10 +228,9 @@ t.test('debug containers stay as they are', (t) => {
   const other = withSpec({ ephemeralContainers: [{ name: 'a', image: 'i', command: ['b'] }] });
   const [refusal] = through(debug('a'), other);
   t.match(refusal, /may not be changed\n@@ .*\n(.*\n)*-.*"a"\n\+.*"b"\n/);
-  t.end();
 });
 
-t.test('resources of the pod as a whole', (t) => {
+t.test('resources of the pod as a whole', async (t) => {
   const whole = (resources: object, ...containers: object[]) =>
     withSpec({
       resources,
@@ -269,10 +257,9 @@ t.test('resources of the pod as a whole', (t) => {
     'spec.containers[0].resources.requests[hugepages-2Mi]: Invalid value: "3Mi": 3Mi is not positive integer multiple of hugepages-2Mi',
     'spec.containers[0].resources: Forbidden: HugePages require cpu or memory',
   ]);
-  t.end();
 });
 
-t.test('pods for windows', (t) => {
+t.test('pods for windows', async (t) => {
   const options = (windowsOptions: object) => withSpec({ securityContext: { windowsOptions } });
   t.same(create('pods', options({ runAsUserName: 'NT AUTHORITY\\SYSTEM' })), []);
   t.same(create('pods', options({ runAsUserName: 'a\\b\\c', gmsaCredentialSpec: '' })), [
@@ -295,10 +282,9 @@ t.test('pods for windows', (t) => {
   t.same(create('pods', { spec: { ...contained({ securityContext: { privileged: true } }).spec, ...windows } }), [
     'spec.containers[0].securityContext.privileged: Forbidden: cannot be set for a windows pod',
   ]);
-  t.end();
 });
 
-t.test('resizing', (t) => {
+t.test('resizing', async (t) => {
   const sized = (resources: object, more: object = {}) => ({ ...container, resources, ...more });
   const resize = (from: object, to: object) => updateThrough('resize', 'pods', from, to);
   const of = (...containers: object[]) => withSpec({ containers });
@@ -342,5 +328,4 @@ t.test('resizing', (t) => {
   ]);
   const windows = withSpec({ os: { name: 'windows' } });
   t.same(resize(windows, windows), ['[]: Forbidden: windows pods cannot be resized']);
-  t.end();
 });

@@ -5,7 +5,7 @@ const group = 'resource.k8s.io';
 const exactly = { deviceClassName: 'gpu' };
 const claim = (devices: object) => ({ spec: { devices } });
 
-t.test('claims of devices', (t) => {
+t.test('claims of devices', async (t) => {
   const refused = (devices: object) => create('resourceclaims', claim(devices), group);
   const firstAvailable = [
     { name: 'big', ...exactly },
@@ -46,10 +46,9 @@ t.test('claims of devices', (t) => {
   t.same(create('resourceclaimtemplates', template({ requests: [{ name: 'one' }] }), group), [
     'spec.spec.devices.requests[0]: Required value: exactly one of `exactly` or `firstAvailable` is required',
   ]);
-  t.end();
 });
 
-t.test('the status of a claim', (t) => {
+t.test('the status of a claim', async (t) => {
   const spec = claim({ requests: [{ name: 'one', exactly }] });
   const change = (to: object, from: object = {}) => updateStatus('resourceclaims', spec, from, to, group);
   t.same(change({ reservedFor: [{ resource: 'pods', name: 'p' }] }), [
@@ -76,10 +75,9 @@ t.test('the status of a claim', (t) => {
   t.same(change(told('b')), [
     'status.devices[0]: Invalid value: "gpu.example.com/n/b": must be an allocated device in the claim',
   ]);
-  t.end();
 });
 
-t.test('classes of devices', (t) => {
+t.test('classes of devices', async (t) => {
   const refused = (spec: object) => create('deviceclasses', { spec }, group);
   t.same(refused({ selectors: [{ cel: { expression: 'true' } }], extendedResourceName: 'example.com/gpu' }), []);
   const choosing = (expression: string) => refused({ selectors: [{ cel: { expression } }] });
@@ -97,10 +95,9 @@ t.test('classes of devices', (t) => {
     'spec.selectors[0].cel: Required value',
     'spec.extendedResourceName: Invalid value: "cpu": must be a valid extended resource name',
   ]);
-  t.end();
 });
 
-t.test('slices of devices', (t) => {
+t.test('slices of devices', async (t) => {
   const pool = { name: 'n', generation: 1, resourceSliceCount: 1 };
   const slice = (more: object) => ({ spec: { driver: 'gpu.example.com', pool, nodeName: 'n', ...more } });
   const refused = (more: object) => create('resourceslices', slice(more), group);
@@ -122,5 +119,4 @@ t.test('slices of devices', (t) => {
   t.same(update('resourceslices', slice({}), slice({ driver: 'other.example.com' }), group), [
     'spec.driver: Invalid value: "other.example.com": field is immutable',
   ]);
-  t.end();
 });
