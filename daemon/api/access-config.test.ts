@@ -1,26 +1,23 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
 import { writeKubeconfig } from '../client/kubeconfig.ts';
-import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { parseAuthenticationConfig } from './authentication/authentication-config.ts';
 import { parseAuthorizationConfig } from './authorization/authorization-config.ts';
-import { newCa, servingCertificate } from './testing/certificates.ts';
-import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveHttps } from './testing/backends.ts';
+import { serveApi } from './testing/serve-api.ts';
+import { bindRole } from './testing/set-up.ts';
 
 const directory = t.testdir();
-const ca = newCa('issuers');
 const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const reviews = [];
 let isWebhookDown = false;
 
 /** Two OIDC issuers and an authorization webhook. */
-const external = createServer(servingCertificate(ca, 'IP:127.0.0.1'), async (request, response) => {
+const { url: base, ca } = await serveHttps(t, async (request, response) => {
   const answers = {
     '/staff/.well-known/openid-configuration': () => ({ issuer: `${base}/staff`, jwks_uri: `${base}/keys` }),
     '/discovery': () => ({ issuer: 'https://ci.example', jwks_uri: `${base}/keys` }),
@@ -35,8 +32,6 @@ const external = createServer(servingCertificate(ca, 'IP:127.0.0.1'), async (req
   };
   response.end(JSON.stringify(await answers[request.url]()));
 });
-const port = await listenOnLoopback(external);
-const base = `https://127.0.0.1:${port}`;
 
 const documentOf = (kind, fields) => JSON.stringify({ apiVersion: 'apiserver.config.k8s.io/v1', kind, ...fields });
 function write(name, text) {
@@ -45,7 +40,7 @@ function write(name, text) {
 }
 
 const staff = {
-  issuer: { url: `${base}/staff`, certificateAuthority: ca.cert, audiences: ['cluster'] },
+  issuer: { url: `${base}/staff`, certificateAuthority: ca, audiences: ['cluster'] },
   claimValidationRules: [{ claim: 'hd', requiredValue: 'example.com' }],
   claimMappings: { username: { claim: 'email', prefix: '' }, groups: { claim: 'groups', prefix: 'staff:' } },
 };
@@ -53,7 +48,7 @@ const ci = {
   issuer: {
     url: 'https://ci.example',
     discoveryURL: `${base}/discovery`,
-    certificateAuthority: ca.cert,
+    certificateAuthority: ca,
     audiences: ['a', 'b'],
     audienceMatchPolicy: 'MatchAny',
   },
@@ -78,7 +73,7 @@ const webhook = {
   failurePolicy: 'Deny',
   connectionInfo: {
     type: 'KubeConfigFile',
-    kubeConfigFile: write('webhook', writeKubeconfig('hook', 'api', { server: `${base}/review`, ca: ca.cert })),
+    kubeConfigFile: write('webhook', writeKubeconfig('hook', 'api', { server: `${base}/review`, ca })),
   },
   matchConditions: [
     { expression: 'has(request.resourceAttributes)' },
@@ -94,7 +89,11 @@ const writeAuthentication = (fields) => write('authn', documentOf('Authenticatio
 const writeAuthorization = (authorizers) => write('authz', documentOf('AuthorizationConfiguration', { authorizers }));
 
 const intervals = t.capture(globalThis, 'setInterval', setInterval);
-const server = await startTestingServer({
+const {
+  http: admin,
+  connect,
+  connectAs,
+} = await serveApi(t, {
   logLevel: 'silent',
   settings: {
     access: {
@@ -107,14 +106,8 @@ const server = await startTestingServer({
   },
 });
 const polls = intervals().filter(({ args }) => args[1] === 60_000);
-const admin = new TestingHttp(server);
-const nobody = new TestingHttp(server, null);
-const jane = new TestingHttp(server, server.clientCertificate('jane', ['dev']));
-t.teardown(async () => {
-  external.close().closeAllConnections();
-  await Promise.all([admin.close(), nobody.close(), jane.close()]);
-  await server.stop();
-});
+const nobody = connect(null);
+const jane = connectAs('jane', ['dev']);
 
 /** The user of a token with these claims, or why there is none. */
 async function userOf(claims) {
@@ -149,12 +142,7 @@ t.test('anonymous requests reach the listed paths only', async (t) => {
 const configMap = async (name) => (await jane.get(`/api/v1/namespaces/default/configmaps/${name}`)).code;
 
 t.test('a webhook before RBAC, with match conditions and without a cache', async (t) => {
-  await admin.post('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
-    metadata: { name: 'jane' },
-    roleRef: { kind: 'ClusterRole', name: 'cluster-admin' },
-    subjects: [{ kind: 'User', name: 'jane' }],
-  });
-  await admin.get('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/jane');
+  await admin.get(await bindRole(admin, 'cluster-admin', 'jane'));
   t.same([await configMap('allowed'), await configMap('denied'), await configMap('other')], [404, 403, 404]);
   t.match(reviews[0], {
     apiVersion: 'authorization.k8s.io/v1beta1',

@@ -1,18 +1,16 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:https';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
 import type { TokenReview } from '../apimachinery/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../apimachinery/types/authorization-v1.ts';
-import { listenOnLoopback } from '../lib/testing/listen.ts';
 import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
-import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveHttps } from './testing/backends.ts';
+import { serveApi } from './testing/serve-api.ts';
+import { grantRole } from './testing/set-up.ts';
 
-/** One server stands for an OpenID Connect issuer, a token webhook and an authorization webhook. */
-const authority = await startTestingServer();
 const directory = temporaryDirectory(t);
 const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const asked: (TokenReview | SubjectAccessReview)[] = [];
@@ -34,29 +32,28 @@ function answerReview(review: TokenReview | SubjectAccessReview): object {
   };
 }
 
-const external = createServer(authority.servingCertificate('127.0.0.1'), (request, response) => {
-  void (async () => {
-    response.setHeader('content-type', 'application/json');
-    if (request.url === '/.well-known/openid-configuration') {
-      response.end(JSON.stringify({ issuer: issuerUrl, jwks_uri: `${issuerUrl}/keys` }));
-    } else if (request.url === '/keys') {
-      response.end(JSON.stringify({ keys: [{ ...(await exportJWK(publicKey)), kid: 'k', alg: 'RS256', use: 'sig' }] }));
-    } else {
-      let text = '';
-      for await (const chunk of request) text += String(chunk);
-      const review = JSON.parse(text) as TokenReview;
-      asked.push(review);
-      response.end(JSON.stringify(answerReview(review)));
-    }
-  })();
+/** One server stands for an OpenID Connect issuer, a token webhook and an authorization webhook. */
+const { url: issuerUrl, ca } = await serveHttps(t, async (request, response) => {
+  response.setHeader('content-type', 'application/json');
+  if (request.url === '/.well-known/openid-configuration') {
+    response.end(JSON.stringify({ issuer: issuerUrl, jwks_uri: `${issuerUrl}/keys` }));
+  } else if (request.url === '/keys') {
+    response.end(JSON.stringify({ keys: [{ ...(await exportJWK(publicKey)), kid: 'k', alg: 'RS256', use: 'sig' }] }));
+  } else {
+    const review = (await json(request)) as TokenReview;
+    asked.push(review);
+    response.end(JSON.stringify(answerReview(review)));
+  }
 });
-const port = await listenOnLoopback(external);
-const issuerUrl = `https://127.0.0.1:${port}`;
-const webhook = { server: issuerUrl, ca: authority.ca };
+const webhook = { server: issuerUrl, ca };
 
 const tokenFile = join(directory, 'tokens.csv');
 writeFileSync(tokenFile, 'static-secret,robot,42,"system:masters,others"\n');
-const server = await startTestingServer({
+const {
+  server,
+  http: admin,
+  connect,
+} = await serveApi(t, {
   settings: {
     access: {
       anonymous: false,
@@ -67,7 +64,7 @@ const server = await startTestingServer({
       openIdConnect: {
         issuerUrl,
         clientId: 'cluster',
-        ca: authority.ca,
+        ca,
         usernameClaim: 'sub',
         usernamePrefix: '',
         groupsClaim: 'groups',
@@ -78,14 +75,7 @@ const server = await startTestingServer({
     },
   },
 });
-const admin = new TestingHttp(server);
-const nobody = new TestingHttp(server, null);
-t.teardown(async () => {
-  external.closeAllConnections();
-  external.close();
-  await Promise.all([admin.close(), nobody.close()]);
-  await Promise.all([server.stop(), authority.stop()]);
-});
+const nobody = connect(null);
 
 const whoIs = async (token: string) => {
   const answer = await nobody.post(
@@ -193,19 +183,10 @@ t.test('a webhook is also asked what admission and connections want to know', as
 });
 
 t.test('a decision that is remembered answers no other question', async (t) => {
-  await admin.post(`${rbac}/clusterroles`, {
-    metadata: { name: 'paths' },
-    rules: [{ nonResourceURLs: ['*'], verbs: ['get'] }],
-  });
-  await admin.post(`${rbac}/clusterrolebindings`, {
-    metadata: { name: 'paths' },
-    roleRef: { kind: 'ClusterRole', name: 'paths' },
-    subjects: [{ kind: 'User', name: 'prober' }],
-  });
+  await grantRole(admin, 'paths', [{ nonResourceURLs: ['*'], verbs: ['get'] }], 'prober');
   await admin.post('/api/v1/namespaces/default/secrets', { metadata: { name: 'dear' } });
   await admin.get('/api/v1/namespaces/default/secrets/dear');
-  const prober = new TestingHttp(server, server.clientCertificate('prober', []), { http2: true });
-  t.teardown(() => prober.close());
+  const prober = connect(server.clientCertificate('prober', []), { http2: true });
   const review = await prober.post('/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', {
     spec: { nonResourceAttributes: { verb: 'get', path: '/secrets/ default/dear' } },
   });

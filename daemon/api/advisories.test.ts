@@ -3,33 +3,20 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import t from 'tap';
+import { customDefinition } from '../apimachinery/testing/custom-kind.ts';
 import { pod } from '../apimachinery/testing/objects.ts';
 import { recentLines } from '../lib/recent-log-lines.ts';
 import { eventually } from '../lib/testing/eventually.ts';
 import { clientCertificate, newCa } from './testing/certificates.ts';
-import { TestingHttp } from './testing/http.ts';
 import { serveApi } from './testing/serve-api.ts';
+import { bindRole, coreRules, crds, enforcePolicy, grantRole } from './testing/set-up.ts';
 
-const { server, http: admin } = await serveApi(t, { logLevel: 'trace' });
+const { server, http: admin, connect: connectHttp } = await serveApi(t, { logLevel: 'trace' });
 const annPair = server.clientCertificate('ann', []);
-const ann = new TestingHttp(server, annPair);
-t.teardown(() => ann.close());
+const ann = connectHttp(annPair);
 
 const core = '/api/v1/namespaces/default';
 const rbac = '/apis/rbac.authorization.k8s.io/v1';
-const merge = 'merge-patch+json';
-
-async function create(path: string, object: object | string): Promise<void> {
-  const { code, text } = await admin.post(path, object);
-  if (code !== 201) throw new Error(`${path}: ${text}`);
-}
-
-const bindAnn = (path: string, name: string) =>
-  create(`${rbac}/${path}`, {
-    metadata: { name },
-    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name },
-    subjects: [{ kind: 'User', name: 'ann' }],
-  });
 
 /** Sends HTTP/1.1 as it is written: a client library would resolve `..`, and refuse a bad header. */
 async function raw(pair: object, line: string, headers = '', body = ''): Promise<string> {
@@ -40,16 +27,8 @@ async function raw(pair: object, line: string, headers = '', body = ''): Promise
 }
 
 async function define(plural: string, scope: string): Promise<void> {
-  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-  await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-    metadata: { name: `${plural}.a.test` },
-    spec: {
-      group: 'a.test',
-      scope,
-      names: { plural, kind: `K${plural}` },
-      versions: [{ name: 'v1', served: true, storage: true, schema }],
-    },
-  });
+  const kind = `K${plural}`;
+  await admin.create(crds, customDefinition(kind, { group: 'a.test', scope, names: { plural, kind } }));
   await eventually(plural, async () => (await admin.get(`/apis/a.test/v1/${plural}`)).code === 200);
 }
 
@@ -57,12 +36,8 @@ const custom = (plural: string, name: string) => ({ apiVersion: 'a.test/v1', kin
 
 t.test("a name or a namespace cannot lead to another resource's objects", async (t) => {
   await Promise.all([define('open', 'Namespaced'), define('closed', 'Namespaced')]);
-  await create('/apis/a.test/v1/namespaces/default/closed', custom('closed', 'marker'));
-  await create(`${rbac}/clusterroles`, {
-    metadata: { name: 'open' },
-    rules: [{ apiGroups: ['a.test'], resources: ['open'], verbs: ['get', 'list'] }],
-  });
-  await bindAnn('clusterrolebindings', 'open');
+  await admin.create('/apis/a.test/v1/namespaces/default/closed', custom('closed', 'marker'));
+  await grantRole(admin, 'open', [{ apiGroups: ['a.test'], resources: ['open'], verbs: ['get', 'list'] }], 'ann');
   await eventually('the binding', async () => (await ann.get('/apis/a.test/v1/open')).code === 200);
   for (const path of [
     'namespaces/../open',
@@ -79,15 +54,15 @@ t.test("a name or a namespace cannot lead to another resource's objects", async 
 
 t.test('a role in a namespace does not reach a cluster-scoped custom resource', async (t) => {
   await define('wide', 'Cluster');
-  await create('/apis/a.test/v1/wide', custom('wide', 'one'));
-  await bindAnn('namespaces/default/rolebindings', 'cluster-admin');
+  await admin.create('/apis/a.test/v1/wide', custom('wide', 'one'));
+  await bindRole(admin, 'cluster-admin', 'ann', 'default');
   await eventually('the binding', async () => (await ann.get(`${core}/pods`)).code === 200);
   const path = '/apis/a.test/v1/namespaces/default/wide';
   const answers = [
     await ann.get(path),
     await ann.get(`${path}/one`),
     await ann.post(path, custom('wide', 'two')),
-    await ann.patch(`${path}/one`, merge, { spec: 1 }),
+    await ann.merge(`${path}/one`, { spec: 1 }),
     await ann.delete(`${path}/one`),
     await ann.delete(path),
   ];
@@ -95,24 +70,12 @@ t.test('a role in a namespace does not reach a cluster-scoped custom resource', 
 });
 
 t.test("a policy sees the result of a patch, and a Node's old state as it was stored", async (t) => {
-  const path = '/apis/admissionregistration.k8s.io/v1';
-  await create('/api/v1/nodes', { metadata: { name: 'n' }, spec: { providerID: 'a://b' } });
-  await create(`${path}/validatingadmissionpolicies`, {
-    metadata: { name: 'fixed' },
-    spec: {
-      matchConstraints: {
-        resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['UPDATE'], resources: ['nodes'] }],
-      },
-      validations: [{ expression: 'object.spec == oldObject.spec' }],
-    },
-  });
-  await create(`${path}/validatingadmissionpolicybindings`, {
-    metadata: { name: 'fixed' },
-    spec: { policyName: 'fixed', validationActions: ['Deny'] },
-  });
+  await admin.create('/api/v1/nodes', { metadata: { name: 'n' }, spec: { providerID: 'a://b' } });
+  const validations = [{ expression: 'object.spec == oldObject.spec' }];
+  await enforcePolicy(admin, 'fixed', coreRules(['nodes'], ['UPDATE']), { validations });
   const node = '/api/v1/nodes/n';
   const spec = { providerID: 'a://b', unschedulable: true, taints: [{ key: 'a', effect: 'NoSchedule' }] };
-  await eventually('the policy', async () => (await admin.patch(`${node}?dryRun=All`, merge, { spec })).code === 422);
+  await eventually('the policy', async () => (await admin.merge(`${node}?dryRun=All`, { spec })).code === 422);
   const object = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n' }, spec };
   for (const { body } of [
     await admin.put(node, object),
@@ -124,12 +87,12 @@ t.test("a policy sees the result of a patch, and a Node's old state as it was st
 });
 
 t.test("a service account's list of Secrets holds for envFrom and for ephemeral containers", async (t) => {
-  await create(`${core}/serviceaccounts`, {
+  await admin.create(`${core}/serviceaccounts`, {
     metadata: { name: 'strict', annotations: { 'kubernetes.io/enforce-mountable-secrets': 'true' } },
     secrets: [{ name: 'listed' }],
   });
   const base = { serviceAccountName: 'strict', containers: [{ name: 'main', image: 'i' }] };
-  await create(`${core}/pods`, pod('running', base));
+  await admin.create(`${core}/pods`, pod('running', base));
   for (const name of ['listed', 'other'])
     for (const use of [
       { envFrom: [{ secretRef: { name } }] },
@@ -139,7 +102,7 @@ t.test("a service account's list of Secrets holds for envFrom and for ephemeral 
       for (const { code } of [
         await admin.post(`${core}/pods?dryRun=All`, pod('p', { ...base, containers: added })),
         await admin.post(`${core}/pods?dryRun=All`, pod('p', { ...base, initContainers: added })),
-        await admin.patch(`${core}/pods/running/ephemeralcontainers?dryRun=All`, merge, {
+        await admin.merge(`${core}/pods/running/ephemeralcontainers?dryRun=All`, {
           spec: { ephemeralContainers: added },
         }),
       ])
@@ -148,36 +111,24 @@ t.test("a service account's list of Secrets holds for envFrom and for ephemeral 
 });
 
 t.test('a policy keeps every kind of container and image volume to a trusted registry', async (t) => {
-  const path = '/apis/admissionregistration.k8s.io/v1';
   const resources = ['pods', 'pods/ephemeralcontainers'];
   const lists = ['containers', 'initContainers', 'ephemeralContainers'].map(
     (name) => `object.spec.?${name}.orValue([])`,
   );
-  await create(`${path}/validatingadmissionpolicies`, {
-    metadata: { name: 'registry' },
-    spec: {
-      matchConstraints: {
-        resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'], resources }],
-      },
-      validations: [
-        ...lists.map((list) => `${list}.all(c, c.image.startsWith('a.test/'))`),
-        "object.spec.?volumes.orValue([]).all(v, !has(v.image) || v.image.reference.startsWith('a.test/'))",
-      ].map((expression) => ({ expression })),
-    },
-  });
-  await create(`${path}/validatingadmissionpolicybindings`, {
-    metadata: { name: 'registry' },
-    spec: { policyName: 'registry', validationActions: ['Deny'] },
-  });
+  const validations = [
+    ...lists.map((list) => `${list}.all(c, c.image.startsWith('a.test/'))`),
+    "object.spec.?volumes.orValue([]).all(v, !has(v.image) || v.image.reference.startsWith('a.test/'))",
+  ].map((expression) => ({ expression }));
+  await enforcePolicy(admin, 'registry', coreRules(resources, ['CREATE', 'UPDATE']), { validations });
   const base = { serviceAccountName: 'strict', containers: [{ name: 'main', image: 'a.test/i' }] };
   const post = (spec: object) => admin.post(`${core}/pods?dryRun=All`, pod('p', { ...base, ...spec }));
   await eventually('the policy', async () => (await post({ containers: [{ name: 'c', image: 'i' }] })).code === 422);
-  await create(`${core}/pods`, pod('trusted', base));
+  await admin.create(`${core}/pods`, pod('trusted', base));
   for (const image of ['a.test/i', 'b.test/i'])
     for (const { body } of [
       await post({ initContainers: [{ name: 'c', image }] }),
       await post({ volumes: [{ name: 'v', image: { reference: image } }] }),
-      await admin.patch(`${core}/pods/trusted/ephemeralcontainers?dryRun=All`, merge, {
+      await admin.merge(`${core}/pods/trusted/ephemeralcontainers?dryRun=All`, {
         spec: { ephemeralContainers: [{ name: 'c', image }] },
       }),
     ])
@@ -187,8 +138,7 @@ t.test('a policy keeps every kind of container and image volume to a trusted reg
 t.test('the user is the holder of the first certificate, whatever follows it', async (t) => {
   const forged = clientCertificate(newCa('forged'), 'ann', []);
   const userOf = async ({ cert, key }: typeof forged) => {
-    const client = new TestingHttp(server, { cert: cert + server.admin.cert, key });
-    t.teardown(() => client.close());
+    const client = connectHttp({ cert: cert + server.admin.cert, key });
     const { code, body } = await client.post('/apis/authentication.k8s.io/v1/selfsubjectreviews', {});
     return body.status.userInfo?.username ?? code;
   };
@@ -210,8 +160,7 @@ t.test('the roles edit and admin do not write endpoints', async (t) => {
 t.test("no metric is labelled with a client's text, and no log line has its token", async (t) => {
   const issued = await admin.post(`${core}/serviceaccounts/strict/token`, { spec: {} });
   const tokens = [issued.body.status.token, 'marker.token'];
-  const anonymous = new TestingHttp(server, null);
-  t.teardown(() => anonymous.close());
+  const anonymous = connectHttp(null);
   const paths = ['/marker', '/apis/marker/v1/a', `${core}/marker`, `${core}/pods/running/marker`, `${core}/pods`];
   for (const path of paths.map((one) => `${one}?dryRun=marker`)) {
     await admin.get(path, { 'user-agent': 'marker', accept: 'application/marker, */*' });
@@ -231,7 +180,7 @@ t.test("no metric is labelled with a client's text, and no log line has its toke
 
 t.test("an autoscaler's behavior in an annotation gets its defaults", async (t) => {
   const path = (version: string) => `/apis/autoscaling/${version}/namespaces/default/horizontalpodautoscalers`;
-  await create(path('v1'), {
+  await admin.create(path('v1'), {
     metadata: { name: 'a', annotations: { 'autoscaling.alpha.kubernetes.io/behavior': '{"ScaleDown":{}}' } },
     spec: { maxReplicas: 2, scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' } },
   });
@@ -285,30 +234,27 @@ t.test('the serving certificate gains no name from the clients that ask for one'
 });
 
 t.test('only a right in all namespaces gives a Service an outside address', async (t) => {
-  await create(`${rbac}/clusterroles`, {
-    metadata: { name: 'services' },
-    rules: [{ apiGroups: [''], resources: ['services', 'services/status'], verbs: ['*'] }],
-  });
-  await bindAnn('namespaces/default/rolebindings', 'services');
+  const rules = [{ apiGroups: [''], resources: ['services', 'services/status'], verbs: ['*'] }];
+  await grantRole(admin, 'services', rules, 'ann', 'default');
   const services = `${core}/services`;
   const service = (name: string, externalIPs?: string[]) => ({
     metadata: { name },
     spec: { type: 'LoadBalancer', ports: [{ port: 443 }], externalIPs },
   });
   await eventually('the binding', async () => (await ann.post(services, service('plain'))).code === 201);
-  await create(services, service('given', ['192.0.2.1', '192.0.2.2']));
+  await admin.create(services, service('given', ['192.0.2.1', '192.0.2.2']));
 
   const refused = { code: 403, text: /Services in all namespaces/ };
-  const setAddresses = (...externalIPs: string[]) => ann.patch(`${services}/given`, merge, { spec: { externalIPs } });
+  const setAddresses = (...externalIPs: string[]) => ann.merge(`${services}/given`, { spec: { externalIPs } });
   const status = { loadBalancer: { ingress: [{ ip: '192.0.2.3' }] } };
   t.match(await ann.post(services, service('taken', ['192.0.2.1'])), refused);
   t.match(await setAddresses('192.0.2.1', '192.0.2.3'), refused);
-  t.match(await ann.patch(`${services}/plain/status`, merge, { status }), refused);
-  t.match(await ann.patch(`${services}/kubernetes`, merge, { spec: { selector: { a: 'b' } } }), refused);
+  t.match(await ann.merge(`${services}/plain/status`, { status }), refused);
+  t.match(await ann.merge(`${services}/kubernetes`, { spec: { selector: { a: 'b' } } }), refused);
   t.match(await ann.delete(`${services}/kubernetes`), refused);
 
-  t.match(await ann.patch(`${services}/given`, merge, { spec: { selector: { a: 'b' } } }), { code: 200 });
+  t.match(await ann.merge(`${services}/given`, { spec: { selector: { a: 'b' } } }), { code: 200 });
   t.match(await setAddresses('192.0.2.2'), { code: 200 });
-  await bindAnn('clusterrolebindings', 'services');
+  await bindRole(admin, 'services', 'ann');
   await eventually('the wider binding', async () => (await setAddresses('192.0.2.3')).code === 200);
 });

@@ -1,12 +1,13 @@
 import t from 'tap';
+import { workload } from '../apimachinery/testing/objects.ts';
 import { MemoryStore } from '../store/memory-store.ts';
-import { TestingHttp } from './testing/http.ts';
 import { serveApi } from './testing/serve-api.ts';
+import { bindRole } from './testing/set-up.ts';
 
 const store = new MemoryStore();
 // Revisions from before the server started: it cannot tell what happened then.
 for (let i = 0; i < 5; i++) await store.put({ key: Buffer.from('/elsewhere'), value: Buffer.from(String(i)) });
-const { server, http } = await serveApi(t, { store });
+const { server, http, connect, connectAs } = await serveApi(t, { store });
 
 const cm = (name: string, extra: object = {}) => ({
   apiVersion: 'v1',
@@ -16,6 +17,7 @@ const cm = (name: string, extra: object = {}) => ({
   ...extra,
 });
 const configmaps = '/api/v1/namespaces/default/configmaps';
+const failure = { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Failure' };
 
 t.test('an object is created, read, updated and deleted', async (t) => {
   const created = await http.post(configmaps, cm('one'));
@@ -40,10 +42,7 @@ t.test('an object is created, read, updated and deleted', async (t) => {
   t.not(updated.body.metadata.resourceVersion, created.body.metadata.resourceVersion);
   const stale = await http.put(`${configmaps}/one`, { ...created.body, data: { a: 'd' } });
   t.same(stale.body, {
-    kind: 'Status',
-    apiVersion: 'v1',
-    metadata: {},
-    status: 'Failure',
+    ...failure,
     message:
       'Operation cannot be fulfilled on configmaps "one": the object has been modified; please apply your changes to the latest version and try again',
     reason: 'Conflict',
@@ -63,10 +62,7 @@ t.test('an object is created, read, updated and deleted', async (t) => {
 t.test('failures are the Status objects that Kubernetes sends', async (t) => {
   const missing = await http.get('/apis/apps/v1/namespaces/default/deployments/nope');
   t.same(missing.body, {
-    kind: 'Status',
-    apiVersion: 'v1',
-    metadata: {},
-    status: 'Failure',
+    ...failure,
     message: 'deployments.apps "nope" not found',
     reason: 'NotFound',
     details: { name: 'nope', group: 'apps', kind: 'deployments' },
@@ -166,7 +162,7 @@ t.test('options that do not fit the request are refused by name', async (t) => {
     apply.body.message,
     'PatchOptions.meta.k8s.io "" is invalid: fieldManager: Required value: is required for apply patch',
   );
-  const forced = await http.patch(`${one}?force=true`, 'merge-patch+json', {});
+  const forced = await http.merge(`${one}?force=true`, {});
   t.equal(forced.code, 422);
   t.match(forced.body.details, { group: 'meta.k8s.io', kind: 'PatchOptions', causes: [{ field: 'force' }] });
   t.match((await http.delete(one, { preconditions: { uid: 'other' } })).body, {
@@ -221,18 +217,12 @@ t.test('who deletes a job without a word on its pods is told that they stay', as
 });
 
 t.test('authentication and authorization', async (t) => {
-  const anonymous = new TestingHttp(server, null);
-  const stranger = new TestingHttp(server, server.clientCertificate('eve', ['dev']));
-  t.teardown(async () => {
-    await anonymous.close();
-    await stranger.close();
-  });
+  const anonymous = connect(null);
+  const stranger = connectAs('eve', ['dev']);
+  const listWith = (authorization: string) => anonymous.get('/api/v1/namespaces/default/pods', { authorization });
   const denied = await stranger.get('/api/v1/namespaces/default/pods');
   t.same(denied.body, {
-    kind: 'Status',
-    apiVersion: 'v1',
-    metadata: {},
-    status: 'Failure',
+    ...failure,
     message: 'pods is forbidden: User "eve" cannot list resource "pods" in API group "" in the namespace "default"',
     reason: 'Forbidden',
     details: { kind: 'pods' },
@@ -245,24 +235,12 @@ t.test('authentication and authorization', async (t) => {
   );
   const bad = await http.send('GET', '/api/v1/pods', undefined, { authorization: 'Bearer nonsense' });
   t.equal(bad.code, 200, 'the certificate counts');
-  const token = await anonymousWith(anonymous, 'Bearer nonsense');
-  t.same(token.body, {
-    kind: 'Status',
-    apiVersion: 'v1',
-    metadata: {},
-    status: 'Failure',
-    message: 'Unauthorized',
-    reason: 'Unauthorized',
-    code: 401,
-  });
+  const token = await listWith('Bearer nonsense');
+  t.same(token.body, { ...failure, message: 'Unauthorized', reason: 'Unauthorized', code: 401 });
   t.equal((await anonymous.get('/version')).body.gitVersion, 'v1.36.0+balsa');
   t.match((await anonymous.get('/api/v1/pods')).body.message, /User "system:anonymous" cannot list/);
 
-  await http.post('/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings', {
-    metadata: { name: 'eve' },
-    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'edit' },
-    subjects: [{ kind: 'User', apiGroup: 'rbac.authorization.k8s.io', name: 'eve' }],
-  });
+  await bindRole(http, 'edit', 'eve', 'default');
   t.equal((await stranger.get('/api/v1/namespaces/default/pods')).code, 200, 'a binding counts at once');
   t.equal((await stranger.get('/api/v1/namespaces/kube-system/pods')).code, 403);
   t.equal((await stranger.post(configmaps, cm('eves'))).code, 201);
@@ -273,30 +251,20 @@ t.test('authentication and authorization', async (t) => {
   });
   t.equal(issued.code, 201);
   const bearer = `Bearer ${issued.body.status.token}`;
-  const self = await anonymousPost(anonymous, '/apis/authentication.k8s.io/v1/selfsubjectreviews', bearer);
+  const self = await anonymous.post('/apis/authentication.k8s.io/v1/selfsubjectreviews', {}, { authorization: bearer });
   t.match(self.body.status.userInfo, {
     username: 'system:serviceaccount:default:robot',
     uid: account.body.metadata.uid,
     groups: ['system:serviceaccounts', 'system:serviceaccounts:default', 'system:authenticated'],
   });
   await http.delete('/api/v1/namespaces/default/serviceaccounts/robot');
-  t.equal((await anonymousWith(anonymous, bearer)).code, 401, 'a token dies with its account');
+  t.equal((await listWith(bearer)).code, 401, 'a token dies with its account');
 });
-
-const anonymousWith = (client: TestingHttp, authorization: string) =>
-  client.send('GET', '/api/v1/namespaces/default/pods', undefined, { authorization });
-const anonymousPost = (client: TestingHttp, path: string, authorization: string) =>
-  client.send('POST', path, {}, { authorization });
 
 t.test('no one grants what they do not have', async (t) => {
   const roles = '/apis/rbac.authorization.k8s.io/v1/namespaces/default/roles';
-  await http.post('/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings', {
-    metadata: { name: 'mallory' },
-    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'admin' },
-    subjects: [{ kind: 'User', apiGroup: 'rbac.authorization.k8s.io', name: 'mallory' }],
-  });
-  const mallory = new TestingHttp(server, server.clientCertificate('mallory', []));
-  t.teardown(() => mallory.close());
+  await bindRole(http, 'admin', 'mallory', 'default');
+  const mallory = connectAs('mallory');
   const fine = await mallory.post(roles, {
     metadata: { name: 'fine' },
     rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['get'] }],
@@ -316,13 +284,13 @@ t.test('no one grants what they do not have', async (t) => {
 t.test('patches of each type', async (t) => {
   await http.post(configmaps, cm('patched'));
   const path = `${configmaps}/patched`;
-  t.equal((await http.patch(path, 'merge-patch+json', { data: { b: '2' } })).body.data.b, '2');
+  t.equal((await http.merge(path, { data: { b: '2' } })).body.data.b, '2');
   t.equal(
     (await http.patch(path, 'json-patch+json', [{ op: 'replace', path: '/data/b', value: '3' }])).body.data.b,
     '3',
   );
   t.equal((await http.patch(path, 'strategic-merge-patch+json', { data: { b: null } })).body.data.b, undefined);
-  const conflict = await http.patch(path, 'merge-patch+json', { metadata: { resourceVersion: '1' }, data: { b: '9' } });
+  const conflict = await http.merge(path, { metadata: { resourceVersion: '1' }, data: { b: '9' } });
   t.equal(conflict.code, 409);
   t.equal((await http.patch(path, 'foo+json', {})).code, 415);
 });
@@ -369,7 +337,7 @@ t.test('deletion waits for grace periods and finalizers', async (t) => {
   const held = await http.delete(`${configmaps}/held`);
   t.ok(held.body.metadata.deletionTimestamp);
   t.equal((await http.get(`${configmaps}/held`)).code, 200);
-  await http.patch(`${configmaps}/held`, 'merge-patch+json', { metadata: { finalizers: null } });
+  await http.merge(`${configmaps}/held`, { metadata: { finalizers: null } });
   t.equal((await http.get(`${configmaps}/held`)).code, 404);
 
   const wrong = await http.post(configmaps, cm('guarded'));
@@ -436,9 +404,9 @@ t.test('watch', async (t) => {
     `${path}?watch=1&resourceVersion=${list.metadata.resourceVersion}&labelSelector=w&timeoutSeconds=30`,
   );
   await http.post(path, cm('w1', { metadata: { name: 'w1', labels: { w: 'x' } } }));
-  await http.patch(`${path}/w1`, 'merge-patch+json', { data: { a: 'z' } });
-  await http.patch(`${path}/w1`, 'merge-patch+json', { metadata: { labels: { w: null } } });
-  await http.patch(`${path}/w1`, 'merge-patch+json', { metadata: { labels: { w: 'y' } } });
+  await http.merge(`${path}/w1`, { data: { a: 'z' } });
+  await http.merge(`${path}/w1`, { metadata: { labels: { w: null } } });
+  await http.merge(`${path}/w1`, { metadata: { labels: { w: 'y' } } });
   await http.delete(`${path}/w1`);
   for await (const event of watch) {
     events.push(event.type);
@@ -508,27 +476,20 @@ t.test('discovery, health and metrics', async (t) => {
 
 t.test('scale', async (t) => {
   const deployments = '/apis/apps/v1/namespaces/default/deployments';
-  await http.post(deployments, {
-    metadata: { name: 'scaled' },
-    spec: {
-      replicas: 2,
-      selector: { matchLabels: { a: 'b' } },
-      template: { metadata: { labels: { a: 'b' } }, spec: { containers: [{ name: 'c', image: 'i' }] } },
-    },
-  });
+  await http.post(deployments, workload('scaled', { replicas: 2 }));
   const scale = await http.get(`${deployments}/scaled/scale`);
   t.match(scale.body, {
     kind: 'Scale',
     apiVersion: 'autoscaling/v1',
     spec: { replicas: 2 },
-    status: { selector: 'a=b' },
+    status: { selector: 'app=scaled' },
   });
   t.equal(
     (await http.put(`${deployments}/scaled/scale`, { ...scale.body, spec: { replicas: 5 } })).body.spec.replicas,
     5,
   );
   t.match((await http.get(`${deployments}/scaled`)).body, { spec: { replicas: 5 }, metadata: { generation: 2 } });
-  await http.patch(`${deployments}/scaled/status`, 'merge-patch+json', {
+  await http.merge(`${deployments}/scaled/status`, {
     status: { replicas: 3 },
     spec: { replicas: 9 },
   });
@@ -540,8 +501,7 @@ t.test('scale', async (t) => {
 });
 
 t.test('HTTP/2 answers as HTTP/1.1 does', async (t) => {
-  const h2 = new TestingHttp(server, server.admin, { http2: true });
-  t.teardown(() => h2.close());
+  const h2 = connect(server.admin, { http2: true });
   await h2.post(configmaps, cm('h2'));
   const [one, two] = [await http.get(`${configmaps}/h2`), await h2.get(`${configmaps}/h2`)];
   t.same(two.body, one.body);

@@ -1,15 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import t from 'tap';
-import { TestingHttp } from './testing/http.ts';
 import { serveApi } from './testing/serve-api.ts';
 
 // Requests that take minutes, or all memory, where work grows faster than what is sent. No clock is needed to see that.
 
 t.setTimeout(180_000);
-const { server, http } = await serveApi(t);
-const stranger = new TestingHttp(server, null);
-t.teardown(() => stranger.close());
+const { server, http, connect } = await serveApi(t);
+const stranger = connect(null);
 
 const maps = '/api/v1/namespaces/default/configmaps';
 const templates = '/api/v1/namespaces/default/podtemplates';
@@ -71,7 +69,7 @@ t.test('long lists', async (t) => {
     fieldsType: 'FieldsV1',
     fieldsV1: { [`f:${index}`]: {} },
   }));
-  const managed = await http.patch(`${maps}/a${dry}`, 'merge-patch+json', { metadata: { managedFields } });
+  const managed = await http.merge(`${maps}/a${dry}`, { metadata: { managedFields } });
   t.equal(managed.body.metadata.managedFields.length, 10);
 });
 
@@ -90,7 +88,7 @@ t.test('refusals come to an end', async (t) => {
   const strict = await http.post(`${maps}?fieldValidation=Strict`, unknown);
   t.equal(strict.body.message.match(/unknown field/g).length, 100);
   const below = `{"${'a'.repeat(1e6)}":{${many(50_000, (index) => `"${index}":1,"${index}":1`)}}}`;
-  t.equal((await http.patch(`${maps}/a`, 'merge-patch+json', below)).code, 200);
+  t.equal((await http.merge(`${maps}/a`, below)).code, 200);
 });
 
 t.test('long YAML', async (t) => {
@@ -115,8 +113,7 @@ t.test('a long list of large and small objects reaches slow readers whole', asyn
   for (const [index, a] of values.entries())
     await http.post(maps, { metadata: { name: `n${1000 + index}`, labels: { a: 'a' } }, data: { a } });
   for (const http2 of [false, true]) {
-    const { agent } = new TestingHttp(server, server.admin, { http2 });
-    t.teardown(() => agent.destroy());
+    const { agent } = connect(server.admin, { http2 });
     for (const coding of ['identity', 'gzip']) {
       const { body } = await agent.request({
         origin: server.api.url,

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import t from 'tap';
 import { resourceRows } from './resources/table.ts';
-import { type Answer, TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import type { Answer } from './testing/http.ts';
+import { serveApi } from './testing/serve-api.ts';
 
 /**
  * Whatever is sent, the answer is a client's error or a success: never a failure of the server, never silence. A few refusals
@@ -10,14 +10,9 @@ import { startTestingServer } from './testing/server.ts';
  */
 const isFailure = ({ code, body }: Answer): boolean => code === 500 && body?.reason !== undefined;
 
-const server = await startTestingServer({ logLevel: 'silent' });
+const { http } = await serveApi(t, { logLevel: 'silent' });
 // Thousands of requests: a busy machine may take minutes for them.
 t.setTimeout(3_600_000);
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.close();
-  await server.stop();
-});
 
 const collections = resourceRows.map(({ handle }) => {
   const base = handle.group === '' ? `/api/${handle.version}` : `/apis/${handle.group}/${handle.version}`;

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import { serveApi } from './testing/serve-api.ts';
+import { crds, untilCrd } from './testing/set-up.ts';
 
 const secrets = '/api/v1/namespaces/default/secrets';
-const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const deployments = '/apis/apps/v1/namespaces/default/deployments';
 const jobs = '/apis/batch/v1/namespaces/default/jobs';
 const certificates = '/apis/certs.example.com/v1/namespaces/default/certificates';
@@ -44,11 +44,7 @@ t.test('the requests of a Helm release', async (t) => {
   // The chart's definitions come first, and their objects as soon as they are established.
   const file = join(import.meta.dirname, '../../test/rigs/operators/certificates.yaml');
   t.equal((await http.post(`${crds}?${by}`, parse(readFileSync(file, 'utf8')))).code, 201);
-  const watch = http.watch(`${crds}?watch=true&fieldSelector=metadata.name%3Dcertificates.certs.example.com`);
-  for await (const { object } of watch) {
-    const { conditions = [] } = (object['status'] ?? {}) as { conditions?: { type: string; status: string }[] };
-    if (conditions.some(({ type, status }) => type === 'Established' && status === 'True')) break;
-  }
+  await untilCrd(http, 'certificates.certs.example.com');
   const discovery = await http.get('/apis', {
     accept: 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList',
   });
@@ -94,7 +90,7 @@ t.test('the requests of a Helm release', async (t) => {
     upgraded.body.metadata.resourceVersion,
     'nothing changed, nothing written',
   );
-  const renamed = await http.patch(`${certificates}/web?${by}`, 'merge-patch+json', { spec: { secretName: 'new' } });
+  const renamed = await http.merge(`${certificates}/web?${by}`, { spec: { secretName: 'new' } });
   t.match(renamed.body, { spec: { secretName: 'new', issuerRef: { name: 'ca' } }, metadata: { generation: 2 } });
 
   t.equal((await http.put(`${secrets}/sh.helm.release.v1.web.v1?${by}`, release('deployed'))).code, 200);

@@ -1,15 +1,11 @@
 import t from 'tap';
-import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
 async function start(k3sNames: boolean) {
-  const server = await startTestingServer({
+  const { server, http, connect } = await serveApi(t, {
     settings: { k3sNames, access: { anonymous: false }, disableAdmissionPlugins: ['ServiceAccount'] },
   });
-  const http = new TestingHttp(server);
-  const nobody = new TestingHttp(server, null);
-  t.teardown(() => Promise.all([http.close(), nobody.close()]).then(() => server.stop()));
-  return Object.assign(http, { nobody, ca: server.ca });
+  return Object.assign(http, { nobody: connect(null), ca: server.ca });
 }
 
 const [on, off] = await Promise.all([start(true), start(false)]);
@@ -52,7 +48,7 @@ t.test("k3s's RuntimeClasses are implied, and one of the same name counts instea
 
 t.test("the class local-path takes k3s's provisioner only where Balsa stands in for it", async (t) => {
   const change = (http, provisioner: string) =>
-    http.patch('/apis/storage.k8s.io/v1/storageclasses/local-path', 'merge-patch+json', { provisioner });
+    http.merge('/apis/storage.k8s.io/v1/storageclasses/local-path', { provisioner });
   t.equal((await change(on, 'example.com/disk')).code, 422);
   t.equal((await change(on, 'rancher.io/local-path')).body.provisioner, 'rancher.io/local-path');
   t.match((await change(off, 'rancher.io/local-path')).body.message, /k3s-names=true/);

@@ -1,22 +1,17 @@
 import { gunzipSync } from 'node:zlib';
 import t from 'tap';
 import { request } from 'undici';
-import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
-const server = await startTestingServer();
-const clients = [new TestingHttp(server), new TestingHttp(server, server.admin, { http2: true })];
-t.teardown(async () => {
-  for (const http of clients) await http.close();
-  await server.stop();
-});
+const { server, http, connect } = await serveApi(t);
+const clients = [http, connect(server.admin, { http2: true })];
 
 const path = '/api/v1/namespaces/letters/configmaps';
 const letters = 'żółw, Ünïcödé, 木 and 🌳';
 
 t.test('letters beyond ASCII come back as they were sent, by every way', async (t) => {
-  await clients[0]!.post('/api/v1/namespaces', { metadata: { name: 'letters' } });
-  const since = (await clients[0]!.get(path)).body.metadata.resourceVersion;
+  await http.post('/api/v1/namespaces', { metadata: { name: 'letters' } });
+  const since = (await http.get(path)).body.metadata.resourceVersion;
   for (const [index, http] of clients.entries()) {
     const name = `with-letters-${index}`;
     const created = await http.post(path, {
@@ -27,7 +22,7 @@ t.test('letters beyond ASCII come back as they were sent, by every way', async (
     t.equal(created.body.data.letters, letters);
     t.equal(created.headers['content-length'], String(Buffer.byteLength(created.text)));
     t.equal((await http.get(`${path}/${name}`)).body.data.letters, letters);
-    const patched = await http.patch(`${path}/${name}`, 'merge-patch+json', { data: { more: letters } });
+    const patched = await http.merge(`${path}/${name}`, { data: { more: letters } });
     t.same(patched.body.data, { letters, more: letters });
     const metadata = 'application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io';
     for (const accept of ['application/json', metadata]) {
@@ -37,17 +32,17 @@ t.test('letters beyond ASCII come back as they were sent, by every way', async (
     const table = await http.get(path, { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' });
     t.equal(table.body.rows.at(-1).object.metadata.annotations.letters, letters);
   }
-  for await (const event of clients[0]!.watch(`${path}?watch=1&resourceVersion=${since}`)) {
-    const { metadata, data } = event.object as unknown as { metadata: { name: string }; data: { letters: string } };
+  for await (const event of http.watch(`${path}?watch=1&resourceVersion=${since}`)) {
+    const { metadata, data } = event.object;
     t.equal(data.letters, letters);
     if (metadata.name === 'with-letters-1') break;
   }
 });
 
 t.test('a compressed object has its letters, too', async (t) => {
-  await clients[0]!.post(path, { metadata: { name: 'long' }, data: { letters: letters.repeat(5000) } });
+  await http.post(path, { metadata: { name: 'long' }, data: { letters: letters.repeat(5000) } });
   const response = await request(`${server.api.url}${path}/long`, {
-    dispatcher: clients[0]!.agent,
+    dispatcher: http.agent,
     headers: { 'accept-encoding': 'gzip' },
   });
   t.equal(response.headers['content-encoding'], 'gzip');
@@ -56,7 +51,6 @@ t.test('a compressed object has its letters, too', async (t) => {
 });
 
 t.test('a role can have them in its name', async (t) => {
-  const http = clients[0]!;
   const roles = '/apis/rbac.authorization.k8s.io/v1/namespaces/letters/roles';
   for (const name of ['jürgen', letters]) await http.post(roles, { metadata: { name } });
   t.equal((await http.get(`${roles}/${encodeURIComponent(letters)}`)).code, 200);

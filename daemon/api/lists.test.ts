@@ -5,7 +5,7 @@ import { MemoryStore } from '../store/memory-store.ts';
 import { serveApi } from './testing/serve-api.ts';
 
 const store = new MemoryStore();
-const { server, http } = await serveApi(t, { store });
+const { http, client } = await serveApi(t, { store });
 
 const cm = (name: string, extra: object = {}) => ({ metadata: { name }, data: { a: 'b' }, ...extra });
 
@@ -94,7 +94,6 @@ t.test('a continue token expires at a compaction even if its resource is unchang
 });
 
 t.test('the deletion of a collection yields the thread even if it writes nothing', async (t) => {
-  const client = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
   const namespace = 'kube-public';
   for (let index = 0; index < 100; index++)
     await client.create(configmaps, { metadata: { namespace, name: `c${index}` } });

@@ -1,11 +1,14 @@
 // A server opens its port before it has bootstrapped, and the clients of a restarted server are already knocking.
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
+import { customDefinition } from '../apimachinery/testing/custom-kind.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import type { RangeRequest } from '../store/store.ts';
 import { newCa } from './testing/certificates.ts';
 import { TestingHttp } from './testing/http.ts';
+import { serveApi } from './testing/serve-api.ts';
 import { startTestingServer } from './testing/server.ts';
+import { apiService } from './testing/set-up.ts';
 
 /** Keeps a server in its start, by not answering when it loads the Widgets. */
 class SlowStore extends MemoryStore {
@@ -17,15 +20,7 @@ class SlowStore extends MemoryStore {
   }
 }
 
-const definition = {
-  metadata: { name: 'widgets.example.com' },
-  spec: {
-    group: 'example.com',
-    scope: 'Cluster',
-    names: { kind: 'Widget', plural: 'widgets' },
-    versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
-  },
-};
+const definition = customDefinition('Widget', { scope: 'Cluster' });
 const missingService = { namespace: 'default', name: 'missing', port: 443 };
 const webhook = {
   name: 'policy.example.com',
@@ -35,34 +30,21 @@ const webhook = {
   sideEffects: 'None',
   admissionReviewVersions: ['v1'],
 };
-const apiService = {
-  metadata: { name: 'v1.extension.example.com' },
-  spec: {
-    group: 'extension.example.com',
-    version: 'v1',
-    service: missingService,
-    insecureSkipTLSVerify: true,
-    groupPriorityMinimum: 100,
-    versionPriority: 100,
-  },
-};
 
 t.test('a request that arrives during the start is answered as it would be afterwards', async (t) => {
   const store = new SlowStore();
   const authority = newCa('test');
-  const first = await startTestingServer({ store, authority });
-  const setUp = new TestingHttp(first);
+  const { server: first, http: setUp, stop } = await serveApi(t, { store, authority });
   for (const [path, object] of Object.entries({
     'apiextensions.k8s.io/v1/customresourcedefinitions': definition,
     'admissionregistration.k8s.io/v1/validatingwebhookconfigurations': {
       metadata: { name: 'policy' },
       webhooks: [webhook],
     },
-    'apiregistration.k8s.io/v1/apiservices': apiService,
+    'apiregistration.k8s.io/v1/apiservices': apiService('extension.example.com', 'v1', missingService),
   }))
     t.equal((await setUp.post(`/apis/${path}`, object)).code, 201, path);
-  await setUp.close();
-  await first.stop();
+  await stop();
 
   const loading = new Promise<() => void>((resolve) => {
     store.onLoad = () => new Promise((proceed) => resolve(proceed));

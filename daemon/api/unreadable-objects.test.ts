@@ -14,7 +14,7 @@ import { MemoryStore } from '../store/memory-store.ts';
 import { overlayStore } from '../store/overlay-store.ts';
 import type { Store } from '../store/store.ts';
 import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
 const logger = createLogger('test', 'silent');
 const admin = { name: 'test', groups: ['system:masters'] };
@@ -31,11 +31,8 @@ function encrypting(t: Test, resource: string): string {
   return join(directory, 'keys');
 }
 
-async function serve(store: Store, encryptionConfig?: string) {
-  const server = await startTestingServer({ store, logLevel: 'silent', settings: { encryptionConfig } });
-  const http = new TestingHttp(server);
-  return { server, http, client: server.api.clientFor(admin), stop: () => http.close().then(server.stop) };
-}
+const serve = (store: Store, encryptionConfig?: string) =>
+  serveApi(t, { store, logLevel: 'silent', settings: { encryptionConfig } });
 
 t.test("a Secret that one of Balsa's own keys encrypts asks for the key file", async (t) => {
   const [store, dataDir] = [new MemoryStore(), t.testdir()];
@@ -59,7 +56,7 @@ t.test('a Secret whose key is missing is an error until the key is back or it is
   for (const name of ['a', 'b']) await before.http.post(`${inDefault}/secrets`, { metadata: { name } });
   await before.stop();
 
-  const { http, client, server, stop } = await serve(store);
+  const { http, client, connectAs, stop } = await serve(store);
   const path = `${inDefault}/secrets/a`;
   const object = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' } };
   const { revision } = await store.status();
@@ -71,7 +68,7 @@ t.test('a Secret whose key is missing is an error until the key is back or it is
     past: await http.get(`${inDefault}/secrets?resourceVersionMatch=Exact&resourceVersion=${revision}`),
     watch: await http.get(`${inDefault}/secrets?watch=true`),
     update: await http.send('PUT', path, object),
-    patch: await http.patch(path, 'merge-patch+json', {}),
+    patch: await http.merge(path, {}),
     apply: await http.patch(`${path}?fieldManager=m`, 'apply-patch+yaml', object),
     create: await http.post(`${inDefault}/secrets`, object),
     'delete all': await http.delete(`${inDefault}/secrets`),
@@ -88,9 +85,8 @@ t.test('a Secret whose key is missing is an error until the key is back or it is
       code: 500,
       text: /\[-\]storage-readable failed: secrets "default\/a".*default\/b/,
     });
-  const user = new TestingHttp({ ...server, admin: server.clientCertificate('user', []) });
+  const user = connectAs('user');
   t.match((await user.get('/readyz?verbose')).text, /storage-readable failed: reason withheld/);
-  await user.close();
 
   t.equal((await http.delete(`${inDefault}/secrets/b`)).code, 200);
   t.equal((await http.get(`${inDefault}/secrets/b`)).code, 404);

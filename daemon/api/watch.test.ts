@@ -5,13 +5,10 @@ import type { KubernetesObject } from '../apimachinery/resource.ts';
 import type { ConfigMap } from '../apimachinery/types/core-v1.ts';
 import { configmaps, namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient, ListOptions } from '../client/api-client.ts';
-import { TestingHttp } from './testing/http.ts';
-import { startTestingServer } from './testing/server.ts';
+import { serveApi } from './testing/serve-api.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
+const { server, http, client } = await serveApi(t);
 t.setTimeout(120_000);
-const client = server.api.clientFor({ name: 'tester', groups: ['system:masters'] });
 
 type Change =
   | { readonly do: 'create'; readonly name: string }
@@ -168,8 +165,6 @@ t.test('a watch may begin with more than a client may be behind, and misses noth
   const data = { text: 'x'.repeat(1_000_000) };
   const count = 40;
   for (let i = 0; i < count; i++) await client.create(configmaps, { metadata: { namespace, name: `item-${i}` }, data });
-  const http = new TestingHttp(server);
-  t.teardown(() => http.close());
   const seen: string[] = [];
   for await (const { type, object } of http.watch(
     `/api/v1/namespaces/${namespace}/configmaps?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true`,
@@ -186,8 +181,6 @@ t.test('a watch may begin with more than a client may be behind, and misses noth
 t.test('watchers see a pod marked before it is gone, even when it gets no time', async (t) => {
   const namespace = 'hasty';
   await client.create(namespaces, { metadata: { name: namespace }, spec: {} });
-  const http = new TestingHttp(server);
-  t.teardown(() => http.close());
   await http.post(`/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } });
   const path = `/api/v1/namespaces/${namespace}/pods`;
   const spec = { nodeName: 'n', containers: [{ name: 'c', image: 'i' }] };

@@ -16,19 +16,15 @@ const directory = t.testdir({
     'apiVersion: eventratelimit.admission.k8s.io/v1alpha1\nkind: Configuration\nlimits: [{type: Namespace, qps: 1, burst: 2}]',
 });
 
-async function serve(t, settings) {
-  const { http } = await serveApi(t, { settings });
-  return http;
-}
-
 const pods = (namespace) => `/api/v1/namespaces/${namespace}/pods`;
 
 t.test('configured and optional plug-ins', async (t) => {
-  const http = await serve(t, {
+  const settings = {
     admissionConfigFile: join(directory, 'admission.yaml'),
     enableAdmissionPlugins: ['AlwaysPullImages', 'EventRateLimit', 'NodeRestriction'],
     disableAdmissionPlugins: ['ServiceAccount'],
-  });
+  };
+  const { http } = await serveApi(t, { settings });
   const create = (namespace, spec, headers = {}) =>
     http.post(`${pods(namespace)}?dryRun=All`, pod('p', spec, { namespace }), headers);
   const hostPid = { hostPID: true };
@@ -44,7 +40,7 @@ t.test('configured and optional plug-ins', async (t) => {
   t.equal((await create('default', hostPid, as('other'))).code, 403);
   await http.post('/apis/node.k8s.io/v1/runtimeclasses', { metadata: { name: 'vm' }, handler: 'vm' });
   t.equal((await create('default', { ...hostPid, runtimeClassName: 'vm' })).code, 201, 'an exempt RuntimeClass');
-  const labelled = await http.patch('/api/v1/namespaces/kube-system', 'merge-patch+json', {
+  const labelled = await http.merge('/api/v1/namespaces/kube-system', {
     metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'restricted' } },
   });
   t.match(labelled.headers.warning, /exempt from Pod Security/);
@@ -68,7 +64,7 @@ t.test('configured and optional plug-ins', async (t) => {
 });
 
 t.test('every default plug-in can be turned off', async (t) => {
-  const http = await serve(t, { disableAdmissionPlugins: defaultAdmissionPlugins });
+  const { http } = await serveApi(t, { settings: { disableAdmissionPlugins: defaultAdmissionPlugins } });
   const { code, body } = await http.post(
     pods('nowhere'),
     pod('p', { priorityClassName: 'none', runtimeClassName: 'none' }, { namespace: 'nowhere' }),
@@ -78,7 +74,8 @@ t.test('every default plug-in can be turned off', async (t) => {
 });
 
 t.test('EventRateLimit without limits is refused', async (t) => {
-  await t.rejects(serve(t, { enableAdmissionPlugins: ['EventRateLimit'] }), /needs its limits in --admission-control/);
+  const settings = { enableAdmissionPlugins: ['EventRateLimit'] };
+  await t.rejects(serveApi(t, { settings }), /needs its limits in --admission-control/);
 });
 
 t.test('errors name the file, the line and the field', async (t) => {

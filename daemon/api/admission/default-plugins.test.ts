@@ -1,19 +1,23 @@
 import t from 'tap';
-import { pod } from '../../apimachinery/testing/objects.ts';
+import { pod, workload } from '../../apimachinery/testing/objects.ts';
+import { claim, volume } from '../../apimachinery/testing/storage-objects.ts';
 import { createSigningRequest } from '../../transport/tls/certificate.ts';
-import { TestingHttp } from '../testing/http.ts';
+import type { TestingHttp } from '../testing/http.ts';
 import { serveApi } from '../testing/serve-api.ts';
+import { grantRole } from '../testing/set-up.ts';
 
-const { server, http } = await serveApi(t);
+const { server, http, connectAs } = await serveApi(t);
+const kubelet = connectAs('system:node:n1', ['system:nodes']);
 
 await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
 const pods = '/api/v1/namespaces/default/pods';
 const containers = [{ name: 'c', image: 'i' }];
+const refusalOf = async (path: string, object: object) => (await http.post(path, object)).body.message;
 
 t.test('how a pod preempts follows from its priority class alone', async (t) => {
   t.equal((await http.post(`${pods}?dryRun=All`, pod('p', { preemptionPolicy: 'PreemptLowerPriority' }))).code, 201);
   t.equal(
-    (await http.post(`${pods}?dryRun=All`, pod('p', { preemptionPolicy: 'Never' }))).body.message,
+    await refusalOf(`${pods}?dryRun=All`, pod('p', { preemptionPolicy: 'Never' })),
     'pods "p" is forbidden: the string value of PreemptionPolicy (Never) must not be provided in pod spec; priority admission controller computed PreemptLowerPriority from the given PriorityClass name',
   );
 });
@@ -34,11 +38,11 @@ t.test('a runtime class gives its overhead and its nodes', async (t) => {
   t.match(made.body.spec.tolerations.at(-1), { key: 'kata', operator: 'Exists' });
   const elsewhere = { runtimeClassName: 'kata', nodeSelector: { kata: 'no' }, containers };
   t.equal(
-    (await http.post(pods, { metadata: { name: 'b' }, spec: elsewhere })).body.message,
+    await refusalOf(pods, { metadata: { name: 'b' }, spec: elsewhere }),
     'pods "b" is forbidden: conflict: runtimeClass.scheduling.nodeSelector[kata] = yes; pod.spec.nodeSelector[kata] = no',
   );
   t.equal(
-    (await http.post(pods, { metadata: { name: 'b' }, spec: { overhead: { cpu: '1' }, containers } })).body.message,
+    await refusalOf(pods, { metadata: { name: 'b' }, spec: { overhead: { cpu: '1' }, containers } }),
     'pods "b" is forbidden: pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead',
   );
 });
@@ -68,27 +72,22 @@ t.test('a pod that gets a node learns where that stands', async (t) => {
 
 t.test('claims and volumes are protected, and grow only where they can', async (t) => {
   const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
-  const size = (storage: string) => ({ resources: { requests: { storage } } });
-  const spec = { accessModes: ['ReadWriteOnce'], ...size('1Gi') };
-  const claim = await http.post(claims, { metadata: { name: 'c' }, spec });
-  t.same(claim.body.metadata.finalizers, ['kubernetes.io/pvc-protection']);
-  t.equal(claim.body.spec.storageClassName, 'local-path', 'the default class');
-  const volume = await http.post('/api/v1/persistentvolumes', {
-    metadata: { name: 'v' },
-    spec: { capacity: { storage: '1Gi' }, accessModes: ['ReadWriteOnce'], hostPath: { path: '/tmp/v' } },
-  });
-  t.same(volume.body.metadata.finalizers, ['kubernetes.io/pv-protection']);
-  const grow = () => http.patch(`${claims}/c`, 'merge-patch+json', { spec: size('2Gi') });
+  const made = await http.post(claims, claim('c'));
+  t.same(made.body.metadata.finalizers, ['kubernetes.io/pvc-protection']);
+  t.equal(made.body.spec.storageClassName, 'local-path', 'the default class');
+  const madeVolume = await http.post('/api/v1/persistentvolumes', volume('v'));
+  t.same(madeVolume.body.metadata.finalizers, ['kubernetes.io/pv-protection']);
+  const grow = () => http.merge(`${claims}/c`, { spec: { resources: { requests: { storage: '2Gi' } } } });
   const early = await grow();
   t.equal(early.code, 422, 'a claim that is not bound does not change at all');
-  await http.patch(`${claims}/c/status`, 'merge-patch+json', { status: { phase: 'Bound' } });
+  await http.merge(`${claims}/c/status`, { status: { phase: 'Bound' } });
   const defaultClass = '/apis/storage.k8s.io/v1/storageclasses/local-path';
-  await http.patch(defaultClass, 'merge-patch+json', { allowVolumeExpansion: false });
+  await http.merge(defaultClass, { allowVolumeExpansion: false });
   t.equal(
     (await grow()).body.message,
     'persistentvolumeclaims "c" is forbidden: only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize',
   );
-  await http.patch(defaultClass, 'merge-patch+json', { allowVolumeExpansion: true });
+  await http.merge(defaultClass, { allowVolumeExpansion: true });
   t.equal((await grow()).code, 200);
 });
 
@@ -106,37 +105,25 @@ t.test('limits of pods, of claims and of the ratio between limit and request', a
     limits: { cpu, memory },
     requests: { cpu: '100m', memory: '64Mi' },
   });
-  const twoContainerPod = (one: object, two: object) =>
-    pod(
-      'p',
-      {
-        containers: [
-          { name: 'a', image: 'i', resources: one },
-          { name: 'b', image: 'i', resources: two },
-        ],
-      },
-      { namespace: undefined },
-    );
+  const twoContainerPod = (...all: object[]) => ({
+    metadata: { name: 'p' },
+    spec: { containers: all.map((resources, index) => ({ name: `c${index}`, image: 'i', resources })) },
+  });
   t.equal(
-    (await http.post(`${base}/pods`, twoContainerPod(resources('600m', '64Mi'), resources('600m', '64Mi')))).body
-      .message,
+    await refusalOf(`${base}/pods`, twoContainerPod(resources('600m', '64Mi'), resources('600m', '64Mi'))),
     'pods "p" is forbidden: maximum cpu usage per Pod is 1, but limit is 1200m',
   );
   t.equal(
-    (await http.post(`${base}/pods`, twoContainerPod(resources('500m', '256Mi'), resources('500m', '64Mi')))).body
-      .message,
+    await refusalOf(`${base}/pods`, twoContainerPod(resources('500m', '256Mi'), resources('500m', '64Mi'))),
     'pods "p" is forbidden: memory max limit to request ratio per Container is 2, but provided ratio is 4.000000',
   );
-  const claim = (storage: string) => ({
-    metadata: { name: 'c' },
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
-  });
+  const claimOf = (size: string) => claim('c', { size }, { namespace: 'limited' });
   t.equal(
-    (await http.post(`${base}/persistentvolumeclaims`, claim('500Mi'))).body.message,
+    await refusalOf(`${base}/persistentvolumeclaims`, claimOf('500Mi')),
     'persistentvolumeclaims "c" is forbidden: minimum storage usage per PersistentVolumeClaim is 1Gi, but request is 500Mi',
   );
   t.equal(
-    (await http.post(`${base}/persistentvolumeclaims`, claim('3Gi'))).body.message,
+    await refusalOf(`${base}/persistentvolumeclaims`, claimOf('3Gi')),
     'persistentvolumeclaims "c" is forbidden: maximum storage usage per PersistentVolumeClaim is 2Gi, but request is 3Gi',
   );
 });
@@ -163,17 +150,10 @@ t.test('certificates: who approves, who signs, and no way to become an administr
   const rules = [
     rule(['certificatesigningrequests/approval', 'certificatesigningrequests/status'], ['update', 'patch']),
   ];
-  const rbac = '/apis/rbac.authorization.k8s.io/v1';
-  await http.post(`${rbac}/clusterroles`, { metadata: { name: 'half' }, rules });
-  await http.post(`${rbac}/clusterrolebindings`, {
-    metadata: { name: 'half' },
-    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'half' },
-    subjects: [{ apiGroup: 'rbac.authorization.k8s.io', kind: 'User', name: 'half' }],
-  });
-  const half = new TestingHttp(server, server.clientCertificate('half', []));
-  t.teardown(() => half.close());
+  await grantRole(http, 'half', rules, 'half');
+  const half = connectAs('half');
   const conditions = [{ type: 'Approved', status: 'True', reason: 'Test', message: 'by a test' }];
-  const approve = (as: TestingHttp) => as.patch(`${path}/dev/approval`, 'merge-patch+json', { status: { conditions } });
+  const approve = (as: TestingHttp) => as.merge(`${path}/dev/approval`, { status: { conditions } });
   t.equal(
     (await approve(half)).body.message,
     `certificatesigningrequests.certificates.k8s.io "dev" is forbidden: user not permitted to approve requests with signerName "${client}"`,
@@ -181,38 +161,24 @@ t.test('certificates: who approves, who signs, and no way to become an administr
   t.equal((await approve(http)).code, 200);
   const certificate = Buffer.from(server.admin.cert).toString('base64');
   t.equal(
-    (await half.patch(`${path}/dev/status`, 'merge-patch+json', { status: { certificate } })).body.message,
+    (await half.merge(`${path}/dev/status`, { status: { certificate } })).body.message,
     `certificatesigningrequests.certificates.k8s.io "dev" is forbidden: user not permitted to sign requests with signerName "${client}"`,
   );
 });
 
 t.test('a StatefulSet mounts what its claim templates make', async (t) => {
-  const labels = { app: 'db' };
-  const mounting = (name: string) => ({ name: 'c', image: 'i', volumeMounts: [{ name, mountPath: '/data' }] });
-  const set = (mounted: string) => ({
-    metadata: { name: 'db' },
-    spec: {
-      selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { containers: [mounting(mounted)] } },
-      volumeClaimTemplates: [
-        {
-          metadata: { name: 'data' },
-          spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
-        },
-      ],
-    },
-  });
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claim('data').spec }];
+  const set = (name: string) =>
+    workload('db', { volumeClaimTemplates }, { container: { volumeMounts: [{ name, mountPath: '/data' }] } });
   const path = '/apis/apps/v1/namespaces/default/statefulsets';
   t.equal(
-    (await http.post(path, set('other'))).body.message,
+    await refusalOf(path, set('other')),
     'StatefulSet.apps "db" is invalid: spec.template.spec.containers[0].volumeMounts[0].name: Not found: "other"',
   );
   t.equal((await http.post(path, set('data'))).code, 201);
 });
 
 t.test('a kubelet gets tokens for the pods of its own node alone', async (t) => {
-  const kubelet = new TestingHttp(server, server.clientCertificate('system:node:n1', ['system:nodes']));
-  t.teardown(() => kubelet.close());
   const bind = async (name: string, nodeName: string): Promise<string> => {
     await http.post(pods, { metadata: { name }, spec: { nodeName, containers } });
     return (await http.get(`${pods}/${name}`)).body.metadata.uid;
@@ -234,12 +200,8 @@ t.test('a kubelet gets tokens for the pods of its own node alone', async (t) => 
   t.equal(await token(podReference('own', own)), 'a token');
   t.equal(await token(podReference('own', own), ['vault']), 'audience "vault" not found in pod spec volume');
 
-  const rbac = '/apis/rbac.authorization.k8s.io/v1';
   const rules = [{ apiGroups: [''], resources: ['vault'], verbs: ['request-serviceaccounts-token-audience'] }];
-  await http.post(`${rbac}/clusterroles`, { metadata: { name: 'vault' }, rules });
-  const subjects = [{ kind: 'Group', apiGroup: 'rbac.authorization.k8s.io', name: 'system:nodes' }];
-  const roleRef = { kind: 'ClusterRole', apiGroup: 'rbac.authorization.k8s.io', name: 'vault' };
-  await http.post(`${rbac}/clusterrolebindings`, { metadata: { name: 'vault' }, subjects, roleRef });
+  await grantRole(http, 'vault', rules, { kind: 'Group', name: 'system:nodes' });
   t.equal(await token(podReference('own', own), ['vault']), 'a token', 'the administrator lets it');
 
   const driver = { attachRequired: false, tokenRequests: [{ audience: 'disks' }] };
@@ -252,8 +214,6 @@ t.test('a kubelet gets tokens for the pods of its own node alone', async (t) => 
 });
 
 t.test('a kubelet speaks for its own node alone', async (t) => {
-  const kubelet = new TestingHttp(server, server.clientCertificate('system:node:n1', ['system:nodes']));
-  t.teardown(() => kubelet.close());
   const csiNodes = '/apis/storage.k8s.io/v1/csinodes';
   const csiNode = (name: string) => ({ metadata: { name }, spec: { drivers: [] } });
   t.equal((await kubelet.post(csiNodes, csiNode('n1'))).code, 201);

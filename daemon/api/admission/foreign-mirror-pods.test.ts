@@ -1,12 +1,11 @@
 import t from 'tap';
 import { mirrorAnnotation } from '../../apimachinery/mirror-pod.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { denyForeignMirrorPods } from './foreign-mirror-pods.ts';
 
 t.test('a node creates mirror pods only in kube-system, and they stay mirror pods', async (t) => {
-  const server = await startTestingServer({ settings: { enableAdmissionPlugins: [denyForeignMirrorPods.name] } });
-  t.teardown(() => server.stop());
+  const { server } = await serveApi(t, { settings: { enableAdmissionPlugins: [denyForeignMirrorPods.name] } });
   const kubelet = server.api.clientFor({ name: 'system:node:a', groups: ['system:nodes'] });
   const { uid = '' } = (await kubelet.create(nodes, { metadata: { name: 'a' }, spec: {} })).metadata;
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name: 'a', uid, controller: true }];

@@ -3,10 +3,9 @@
 import t from 'tap';
 import type { PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
 import { rule } from '../authorization/rules.ts';
-import { TestingHttp } from '../testing/http.ts';
 import { serveApi } from '../testing/serve-api.ts';
 
-const { server, http } = await serveApi(t);
+const { http, connectAs } = await serveApi(t);
 
 const rbac = 'rbac.authorization.k8s.io';
 let users = 0;
@@ -135,7 +134,7 @@ t.test("a claim's allocation and its devices' status take their own permissions"
   t.match(await change({ allocation }, []), 'requires resource="resourceclaims/binding", verb="patch"');
   t.match(await change({ allocation }, binding('update')), 'resourceclaims/binding');
   t.equal(await change({ allocation }, binding('patch')), 'accepted');
-  await http.patch(`${claims}/new/status`, 'merge-patch+json', { status: { allocation } });
+  await http.merge(`${claims}/new/status`, { status: { allocation } });
   t.match(await change({ reservedFor: [{ resource: 'pods', name: 'p', uid: 'u' }] }, []), 'resourceclaims/binding');
 
   const driver = (scope: string, name = device.driver) => [
@@ -146,17 +145,13 @@ t.test("a claim's allocation and its devices' status take their own permissions"
   t.equal(await change(report, driver('arbitrary'), 'n2'), 'accepted');
   t.match(await change(report, driver('associated'), 'n2'), 'resourceclaims/driver');
   t.match(await change(report, driver('arbitrary', 'other.example')), 'resourceclaims/driver');
-  await http.patch(`${claims}/new/status`, 'merge-patch+json', { status: report });
+  await http.merge(`${claims}/new/status`, { status: report });
   t.match(await change({ devices: null }, []), 'resourceclaims/driver');
   t.equal(await change({ devices: null, allocation: null }, binding('patch')), 'accepted');
 });
 
 t.test('a constrained caller runs no command by a permission to get', async (t) => {
-  const caller = new TestingHttp(
-    server,
-    server.clientCertificate(`system:serviceaccount:default:user-${users + 1}`, []),
-  );
-  t.teardown(() => caller.close());
+  const caller = connectAs(`system:serviceaccount:default:user-${users + 1}`);
   await userWith([
     rule('authentication.k8s.io', ['serviceaccounts'], ['impersonate:serviceaccount']),
     rule('', ['pods', 'pods/exec'], ['impersonate-on:serviceaccount:get']),

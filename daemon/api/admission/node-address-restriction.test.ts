@@ -44,7 +44,7 @@ await admin.post('/api/v1/namespaces/default/services', {
   metadata: { name: 'web' },
   spec: { type: 'LoadBalancer', ports: [{ port: 80 }] },
 });
-await admin.patch('/api/v1/namespaces/default/services/web/status', 'merge-patch+json', {
+await admin.merge('/api/v1/namespaces/default/services/web/status', {
   status: { loadBalancer: { ingress: [{ ip: '192.0.2.110' }, { ip: '2001:db8::101' }] } },
 });
 
@@ -55,7 +55,7 @@ await t.test("a node registers without a pod CIDR, and without another's address
   t.match(await register({ status: { addresses: internal('192.0.2.100') } }), /--api-address/);
   t.equal(await register({ status: { addresses: internal('192.0.2.3') } }), 'ok');
   t.match(await write('/api/v1/nodes/edge', { spec: { podCIDRs: ['0.0.0.0/1'] } }), refused);
-  await admin.patch('/api/v1/nodes/edge', 'merge-patch+json', { spec: { podCIDR: '10.244.3.0/24' } });
+  await admin.merge('/api/v1/nodes/edge', { spec: { podCIDR: '10.244.3.0/24' } });
 });
 
 await t.test('an address that has an owner is refused, in the status and in the annotation', async (t) => {
@@ -115,7 +115,7 @@ await t.test('honest nodes report what they have', async (t) => {
     'its own address, which the pool lists',
   );
   const ofCloud = internal('10.0.0.3', '10.0.0.4', '192.0.2.2');
-  await admin.patch(status, 'merge-patch+json', { status: { addresses: ofCloud } });
+  await admin.merge(status, { status: { addresses: ofCloud } });
   const metadata = { annotations: { 'balsa.io/node-ips': '192.0.2.3' } };
   t.equal(await write(status, { metadata, status: { addresses: ofCloud } }), 'ok', "a cloud's addresses stay");
 });

@@ -1,11 +1,11 @@
 import t from 'tap';
 import { attribute, ids, specRequest } from '../../apimachinery/testing/certificate-requests.ts';
-import { TestingHttp } from '../testing/http.ts';
+import type { Answer } from '../testing/http.ts';
 import { serveApi } from '../testing/serve-api.ts';
+import { bindRole } from '../testing/set-up.ts';
 
-const { server, http: admin } = await serveApi(t);
-const node = new TestingHttp(server, server.clientCertificate('system:node:n1', ['system:nodes']));
-t.teardown(() => node.close());
+const { http: admin, connectAs } = await serveApi(t);
+const node = connectAs('system:node:n1', ['system:nodes']);
 
 const base = '/api/v1/namespaces/default';
 const containers = [{ name: 'c', image: 'i', env: [{ name: 'PASSWORD', value: 'marker' }] }];
@@ -23,13 +23,9 @@ const mirror = (spec: object, metadata: object = {}) => ({
 });
 const volume = (source: object) => ({ volumes: [{ name: 'v', ...source }] });
 const projected = (source: object) => volume({ projected: { sources: [source] } });
-const merge = (path: string, patch: object) => node.patch(`${path}?dryRun=All`, 'merge-patch+json', patch);
+const merge = (path: string, patch: object) => node.merge(`${path}?dryRun=All`, patch);
 
-type Row = readonly [
-  situation: string,
-  send: () => Promise<{ code: number; body: { message?: string } }>,
-  refusal?: string,
-];
+type Row = readonly [situation: string, send: () => Promise<Answer>, refusal?: string];
 
 /** A row without a refusal must succeed. */
 function check(name: string, rows: readonly Row[]): void {
@@ -196,11 +192,7 @@ t.test('more rights by RBAC lift no restriction', async (t) => {
     (await admin.get('/api/v1/pods?fieldSelector=spec.nodeName=', nameless)).body.message,
     'unknown node for user',
   );
-  await admin.post('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
-    metadata: { name: 'nodes' },
-    roleRef: { kind: 'ClusterRole', name: 'cluster-admin' },
-    subjects: [{ kind: 'Group', name: 'system:nodes' }],
-  });
+  await bindRole(admin, 'cluster-admin', { kind: 'Group', name: 'system:nodes' });
   const image = { spec: { containers: [{ name: 'c', image: 'other' }] } };
   t.match((await merge(`${base}/pods/own`, image)).body.message, 'can only create and delete mirror pods');
   for (const subresource of ['resize', 'ephemeralcontainers']) {

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
+import { claim } from '../../apimachinery/testing/storage-objects.ts';
 import type { LimitRangeItem, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
 import {
   limitranges,
@@ -9,11 +10,9 @@ import {
   serviceaccounts,
   services,
 } from '../../apimachinery/types/resources.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
-const client = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+const { client } = await serveApi(t);
 const namespace = 'default';
 const outcome = (promise: Promise<unknown>) =>
   promise.then(
@@ -22,33 +21,26 @@ const outcome = (promise: Promise<unknown>) =>
   );
 const podWithResources = (name: string, resources?: object) =>
   pod(name, { containers: [{ name: 'c', image: 'i', ...(resources && { resources }) }] }, { namespace });
+const createPod = (name: string, resources?: object) => outcome(client.create(pods, podWithResources(name, resources)));
 
-t.before(async () => {
-  await client.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
-});
+await client.create(serviceaccounts, { metadata: { namespace, name: 'default' } });
 
 /** A quota as the controller leaves it after its first count. */
 async function quota(name: string, hard: Record<string, string>, used: Record<string, string>): Promise<void> {
   await client.create(resourcequotas, { metadata: { namespace, name }, spec: { hard } });
-  await client.patch(
-    resourcequotas,
-    { namespace, name },
-    { status: { hard, used } },
-    { type: 'merge', subresource: 'status' },
-  );
+  const status = { hard, used };
+  await client.patch(resourcequotas, { namespace, name }, { status }, { type: 'merge', subresource: 'status' });
 }
 const used = async (name: string) =>
   ((await client.get(resourcequotas, { namespace, name })) as ResourceQuota).status?.used;
 
 t.test('a quota lets through what it has left, also when many ask at once', async (t) => {
   await quota('few', { pods: '3' }, { pods: '0' });
-  const outcomes = await Promise.all(
-    [1, 2, 3, 4, 5].map((n) => outcome(client.create(pods, podWithResources(`p${n}`)))),
-  );
+  const outcomes = await Promise.all([1, 2, 3, 4, 5].map((n) => createPod(`p${n}`)));
   t.equal(outcomes.filter((text) => text === 'done').length, 3);
   t.same(await used('few'), { pods: '3' });
   t.equal(
-    await outcome(client.create(pods, podWithResources('more'))),
+    await createPod('more'),
     'pods "more" is forbidden: exceeded quota: few, requested: pods=1, used: pods=3, limited: pods=3',
   );
   await client.delete(resourcequotas, { namespace, name: 'few' });
@@ -61,14 +53,14 @@ t.test('a quota of amounts wants them stated', async (t) => {
     { 'requests.cpu': '0', 'limits.memory': '0' },
   );
   t.equal(
-    await outcome(client.create(pods, podWithResources('unstated'))),
+    await createPod('unstated'),
     'pods "unstated" is forbidden: failed quota: amounts: must specify limits.memory for: c; requests.cpu for: c',
   );
   const resources = { requests: { cpu: '600m' }, limits: { memory: '100Mi' } };
-  t.equal(await outcome(client.create(pods, podWithResources('first', resources))), 'done');
+  t.equal(await createPod('first', resources), 'done');
   t.same(await used('amounts'), { 'requests.cpu': '600m', 'limits.memory': '100Mi' });
   t.equal(
-    await outcome(client.create(pods, podWithResources('second', resources))),
+    await createPod('second', resources),
     'pods "second" is forbidden: exceeded quota: amounts, requested: requests.cpu=600m, used: requests.cpu=600m, limited: requests.cpu=1',
   );
   await client.delete(resourcequotas, { namespace, name: 'amounts' });
@@ -100,7 +92,7 @@ t.test('limit ranges fill in what is missing and refuse what is out of range', a
       'LimitRanger plugin set: cpu, memory request for container c; memory limit for container c',
   });
   t.equal(
-    await outcome(client.create(pods, podWithResources('greedy', { limits: { memory: '1Gi' } }))),
+    await createPod('greedy', { limits: { memory: '1Gi' } }),
     'pods "greedy" is forbidden: maximum memory usage per Container is 128Mi, but limit is 1Gi',
   );
 });
@@ -125,16 +117,12 @@ t.test('limit ranges of whole pods count sidecars and what the pod itself asks f
     await outcome(client.create(pods, whole)),
     'pods "whole" is forbidden: cpu max limit to request ratio per Pod is 2, but provided ratio is 3.000000',
   );
-  const claim = (storage: string) => ({
-    metadata: { namespace, name: 'claim' },
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
-  });
   t.match(
-    await outcome(client.create(persistentvolumeclaims, claim('3Gi'))),
+    await outcome(client.create(persistentvolumeclaims, claim('claim', { size: '3Gi' }))),
     'maximum storage usage per PersistentVolumeClaim is 2Gi, but request is 3Gi',
   );
   t.match(
-    await outcome(client.create(persistentvolumeclaims, claim('1Mi'))),
+    await outcome(client.create(persistentvolumeclaims, claim('claim', { size: '1Mi' }))),
     'minimum storage usage per PersistentVolumeClaim is 1Gi, but request is 1Mi',
   );
   await client.delete(limitranges, { namespace, name: 'whole' });
@@ -165,13 +153,10 @@ t.test('a resize is charged and limited like what is new', async (t) => {
 t.test('of several quotas none is charged when one refuses, and unknown amounts are named', async (t) => {
   await quota('wide', { pods: '50' }, { pods: '1' });
   await quota('tight', { 'count/pods': '0' }, { 'count/pods': '0' });
-  t.match(await outcome(client.create(pods, podWithResources('none'))), 'exceeded quota: tight');
+  t.match(await createPod('none'), 'exceeded quota: tight');
   t.same(await used('wide'), { pods: '1' });
   await client.delete(resourcequotas, { namespace, name: 'tight' });
   await quota('fresh', { pods: '5', 'count/pods': '5', services: '1' }, { pods: '0' });
-  t.match(
-    await outcome(client.create(pods, podWithResources('none'))),
-    'forbidden: status unknown for quota: fresh, resources: count/pods,pods',
-  );
+  t.match(await createPod('none'), 'forbidden: status unknown for quota: fresh, resources: count/pods,pods');
   for (const name of ['wide', 'fresh']) await client.delete(resourcequotas, { namespace, name });
 });

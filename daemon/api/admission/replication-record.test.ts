@@ -12,11 +12,9 @@ import {
 } from '../../volumes/replication/rules/record.ts';
 import { copyReportPrefix } from '../../volumes/replication/rules/report.ts';
 import { afterTransition, withoutDeletedCopy } from '../../volumes/replication/rules/transitions.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
-const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+const { server, client: admin } = await serveApi(t);
 const leader = server.api.clientFor({ name: 'system:balsa-volumes', groups: ['system:masters'] });
 const kubelet = (node: string) => server.api.clientFor({ name: `system:node:${node}`, groups: ['system:nodes'] });
 

@@ -1,12 +1,12 @@
 import t from 'tap';
 import { gatewayGroup } from '../../apimachinery/gateway-api.ts';
 import { nginxPrefix } from '../../apimachinery/ingress-class.ts';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import { customresourcedefinitions, ingresses, namespaces } from '../../apimachinery/types/resources.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const administrator = { name: 'admin', groups: ['system:masters'] };
 const backend = { service: { name: 'web', port: { number: 80 } } };
 const specWith = (length: number) => ({
   rules: [
@@ -19,11 +19,9 @@ const ingress = (namespace: string, name: string, paths: number, annotations = {
 });
 
 const store = new MemoryStore();
-const unlimited = await startTestingServer({ store });
-await unlimited.api.clientFor(administrator).create(ingresses, ingress('default', 'old', 20));
-const server = await startTestingServer({ store, settings: { maxRoutesPerNamespace: 10 } });
-t.teardown(() => Promise.all([unlimited.stop(), server.stop()]));
-const admin = server.api.clientFor(administrator);
+const unlimited = await serveApi(t, { store });
+await unlimited.client.create(ingresses, ingress('default', 'old', 20));
+const { client: admin } = await serveApi(t, { store, settings: { maxRoutesPerNamespace: 10 } });
 const create = (...args: Parameters<typeof ingress>) => admin.create(ingresses, ingress(...args));
 for (const name of ['shop', 'burst', 'large', 'gateway']) await admin.create(namespaces, { metadata: { name } });
 
@@ -58,12 +56,12 @@ await t.test('long annotations count for each path that gets them', async (t) =>
 
 await t.test('HTTPRoutes and Ingresses share the budget', async (t) => {
   const [kind, plural] = ['HTTPRoute', 'httproutes'];
-  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-  const versions = ['v1', 'v1beta1'].map((name) => ({ name, served: true, storage: name === 'v1', schema }));
-  await admin.create(customresourcedefinitions, {
-    metadata: { name: `${plural}.${gatewayGroup}`, annotations: { 'api-approved.kubernetes.io': 'unapproved' } },
-    spec: { group: gatewayGroup, scope: 'Namespaced', names: { kind, plural }, versions },
+  const definition = customDefinition(kind, {
+    group: gatewayGroup,
+    versions: [crdVersion('v1'), crdVersion('v1beta1')],
   });
+  definition.metadata.annotations = { 'api-approved.kubernetes.io': 'unapproved' };
+  await admin.create(customresourcedefinitions, definition);
   const httproutes = { ...ingresses, group: gatewayGroup, version: 'v1beta1', resource: plural, kind, definition: '' };
   await eventually('the CRD', () => admin.list(httproutes));
   const route = (name: string, spec: object) =>

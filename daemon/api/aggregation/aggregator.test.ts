@@ -6,10 +6,10 @@ import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import t from 'tap';
 import { soon } from '../../lib/testing/eventually.ts';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
-import { createCa, issue } from '../../transport/tls/certificate.ts';
-import { type Answer, TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { listenDuring } from '../testing/backends.ts';
+import { newCa, servingCertificate } from '../testing/certificates.ts';
+import type { Answer } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const services = '/apis/apiregistration.k8s.io/v1/apiservices';
 
@@ -34,10 +34,8 @@ const openApi: Readonly<Record<string, object>> = {
 
 /** An extension server that says what it was asked, and by whom. */
 async function startExtension(clientCa: string) {
-  const now = new Date();
-  const authority = await createCa('extension-ca', now);
-  const names = ['extension.default.svc', 'localhost'];
-  const pair = await issue(authority, { commonName: 'extension', names, usages: ['server'], days: 1 }, now);
+  const authority = newCa('extension-ca');
+  const pair = servingCertificate(authority, 'DNS:extension.default.svc,DNS:localhost');
   const seen: Seen[] = [];
   const server = createServer(
     { ...pair, ca: clientCa, requestCert: true, rejectUnauthorized: true },
@@ -63,41 +61,21 @@ async function startExtension(clientCa: string) {
       } else if (path.endsWith('/moved')) {
         response.writeHead(302, { location: 'https://elsewhere.example/' }).end();
       } else if (request.method === 'POST' || path.endsWith('/echo')) {
-        let body = '';
-        request.on('data', (chunk) => {
-          body += String(chunk);
-        });
-        request.on('end', () => response.writeHead(201).end(body));
+        void text(request).then((body) => response.writeHead(201).end(body));
       } else {
         response.end(JSON.stringify({ kind: 'ThingList', apiVersion: 'ext.example.com/v1', metadata: {}, items: [] }));
       }
     },
   );
-  const port = await listenOnLoopback(server);
-  return {
-    seen,
-    port,
-    caBundle: Buffer.from(authority.cert).toString('base64'),
-    close: () =>
-      new Promise<void>((resolve) => {
-        server.closeAllConnections();
-        server.close(() => resolve());
-      }),
-  };
+  const port = await listenDuring(t, server);
+  return { seen, port, caBundle: btoa(authority.cert), close: () => server.close().closeAllConnections() };
 }
 
 t.test('aggregated APIs', async (t) => {
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
+  const { server, http, connectAs } = await serveApi(t);
   const extension = await startExtension(server.ca);
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-    await extension.close();
-  });
   const condition = async (name: string, wanted: (one: Answer['body']) => boolean): Promise<Answer['body']> => {
-    for await (const event of http.watch(`${services}?watch=true&fieldSelector=metadata.name=${name}`)) {
-      const object: Answer['body'] = event.object;
+    for await (const { object } of http.watch(`${services}?watch=true&fieldSelector=metadata.name=${name}`)) {
       const found = object.status?.conditions?.find((one: { type: string }) => one.type === 'Available');
       if (found !== undefined && wanted(found)) return found;
     }
@@ -149,15 +127,11 @@ t.test('aggregated APIs', async (t) => {
       const tls = { ...server.admin, ca: server.ca };
       const session = connect(server.api.url, tls);
       t.teardown(() => session.close());
-      const overHttp1 = async (method: string, headers: Record<string, string | number>) =>
-        text(
-          (
-            await once(
-              request(server.api.url + echo, { ...tls, method, headers, agent: false }).end(forged),
-              'response',
-            )
-          )[0],
-        );
+      const overHttp1 = async (method: string, headers: Record<string, string | number>) => {
+        const sent = request(server.api.url + echo, { ...tls, method, headers, agent: false }).end(forged);
+        const [response] = await once(sent, 'response');
+        return text(response);
+      };
       const announced = { 'content-length': forged.length };
       for (const method of ['DELETE', 'OPTIONS', 'POST', 'GET']) {
         const expected = method === 'GET' ? '' : forged;
@@ -204,19 +178,16 @@ t.test('aggregated APIs', async (t) => {
   });
 
   await t.test('a caller without permission never reaches the extension server', async (t) => {
-    const nobody = new TestingHttp(server, server.clientCertificate('nobody', []));
+    const nobody = connectAs('nobody');
     const asked = () => extension.seen.filter(({ path }) => path.includes('/things')).length;
     const before = asked();
     t.equal((await nobody.get('/apis/ext.example.com/v1/namespaces/default/things')).code, 403);
     t.equal(asked(), before);
-    await nobody.close();
   });
 
   await t.test('an extension server that is gone is unavailable, and forgotten with its APIService', async (t) => {
-    await extension.close();
-    await http.patch('/api/v1/namespaces/default/services/extension', 'merge-patch+json', {
-      metadata: { labels: { touched: 'yes' } },
-    });
+    extension.close();
+    await http.merge('/api/v1/namespaces/default/services/extension', { metadata: { labels: { touched: 'yes' } } });
     const found = await condition('v1.ext.example.com', ({ status }) => status === 'False');
     t.equal(found.reason, 'FailedDiscoveryCheck');
     t.match(found.message, /^failing or missing response from https:\/\/localhost:\d+\/apis\/ext\.example\.com\/v1: /);

@@ -4,8 +4,9 @@ import { findCondition } from '../../apimachinery/conditions.ts';
 import * as resources from '../../apimachinery/types/resources.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
+import { listenDuring } from '../testing/backends.ts';
+import { apiService } from '../testing/set-up.ts';
 
 /** HPAs ask an adapter through the aggregator, as their own service account. */
 const custom = '/apis/custom.metrics.k8s.io/v1beta1';
@@ -31,14 +32,10 @@ const adapter = createServer(server.servingCertificate('127.0.0.1'), (request, r
   if (url === custom || url === external) response.end('{"kind":"APIResourceList","resources":[]}');
   else response.writeHead(found === undefined ? 404 : 200).end(JSON.stringify({ items }));
 });
-const port = await listenOnLoopback(adapter);
+const port = await listenDuring(t, adapter);
 
 const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
-t.teardown(async () => {
-  await server.stop();
-  adapter.closeAllConnections();
-  adapter.close();
-});
+t.teardown(server.stop);
 
 const namespace = 'default';
 await admin.create(resources.serviceaccounts, { metadata: { namespace, name: 'default' } });
@@ -91,36 +88,19 @@ await t.test('with one, each type of metric scales', async (t) => {
   const service = { namespace, name: 'adapter', port };
   for (const group of ['custom.metrics.k8s.io', 'external.metrics.k8s.io']) {
     const name = `v1beta1.${group}`;
-    await admin.create(resources.apiservices, {
-      metadata: { name },
-      spec: {
-        group,
-        version: 'v1beta1',
-        groupPriorityMinimum: 1,
-        versionPriority: 1,
-        insecureSkipTLSVerify: true,
-        service,
-      },
-    });
+    await admin.create(resources.apiservices, apiService(group, 'v1beta1', service));
     await eventually(`${name} is available`, async () => {
       const { status } = await admin.get(resources.apiservices, { name });
       return findCondition(status?.conditions, 'Available')?.status === 'True';
     });
   }
   // The aggregator routes to a server once it has looked at them all.
-  for (const [group, resource] of [
-    ['custom', 'metrics'],
-    ['external', 'steady'],
-  ])
-    await eventually(`${group} metrics are routed`, () =>
-      admin.get(
-        { ...resources.pods, group: `${group}.metrics.k8s.io`, version: 'v1beta1', resource: resource! },
-        {
-          namespace,
-          name: group === 'custom' ? 'backlog' : undefined!,
-        },
-      ),
+  const untilRouted = (group: string, resource: string, name?: string) =>
+    eventually(`${group} is routed`, () =>
+      admin.get({ ...resources.pods, group, version: 'v1beta1', resource }, { namespace, name }),
     );
+  await untilRouted('custom.metrics.k8s.io', 'metrics', 'backlog');
+  await untilRouted('external.metrics.k8s.io', 'steady');
 
   const requests = { name: 'requests', selector: { matchLabels: { verb: 'GET' } } };
   t.match(await autoscaled('pods', { type: 'Pods', pods: { metric: requests, target: perPod } }), {

@@ -18,9 +18,10 @@ import {
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
+import { listenDuring } from '../testing/backends.ts';
+import { apiService } from '../testing/set-up.ts';
 
 const widgets = customKind('Widget');
 const storage = new FakeClient();
@@ -58,14 +59,10 @@ const extension = createServer(server.servingCertificate('127.0.0.1'), (request,
     (error) => response.writeHead(error.code).end(JSON.stringify(error.status)),
   );
 });
-const port = await listenOnLoopback(extension);
+const port = await listenDuring(t, extension);
 
 const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
-t.teardown(async () => {
-  await server.stop();
-  extension.closeAllConnections();
-  extension.close();
-});
+t.teardown(server.stop);
 
 const namespace = 'default';
 const service = { namespace, name: 'extension' };
@@ -96,21 +93,8 @@ async function setAvailable(isAvailable: boolean): Promise<void> {
   await soon('the check', () => server.api.aggregatedResources().unavailable.length === (isAvailable ? 0 : 1));
 }
 
-for (const [group, name] of [
-  ['example.com', service.name],
-  ['external.metrics.k8s.io', 'never-there'],
-])
-  await admin.create(apiservices, {
-    metadata: { name: `v1.${group}` },
-    spec: {
-      group,
-      version: 'v1',
-      groupPriorityMinimum: 1,
-      versionPriority: 1,
-      insecureSkipTLSVerify: true,
-      service: { namespace, name, port },
-    },
-  });
+await admin.create(apiservices, apiService('example.com', 'v1', { ...service, port }));
+await admin.create(apiservices, apiService('external.metrics.k8s.io', 'v1', { namespace, name: 'never-there', port }));
 await setAvailable(true);
 
 await t.test('aggregated objects own and are owned', async (t) => {

@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { namespaces } from '../../apimachinery/types/resources.ts';
 import { metrics } from '../../lib/metrics/metrics.ts';
 import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { parseRequest } from '../filters/request-info.ts';
 import { encodeObject, protobufType } from '../protobuf/envelope.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { coreRules, enforcePolicy } from '../testing/set-up.ts';
 import { decide, parseAuditPolicy } from './policy.ts';
 
 const policyText = `
@@ -26,6 +26,23 @@ rules:
   - { level: Metadata, resources: [{ group: '*', resources: ['*/status'] }] }
   - { level: Metadata, namespaces: [default] }
 `;
+
+/** `finish` stops the server, and returns the text of its audit log. */
+async function serveAudited(t: Test, policy = policyText) {
+  const directory = temporaryDirectory(t);
+  const audit = { policyFile: join(directory, 'policy.yaml'), logPath: join(directory, 'audit.log') };
+  writeFileSync(audit.policyFile, policy);
+  const served = await serveApi(t, { settings: { audit } });
+  return { ...served, finish: () => served.stop().then(() => readFileSync(audit.logPath, 'utf8')) };
+}
+
+const policyOf = (rule: string) =>
+  `apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [${rule}]`;
+
+function eventsIn(log: string) {
+  const lines = log.trim().split('\n');
+  return lines.map((line) => JSON.parse(line));
+}
 
 t.test('the first rule that matches decides', async (t) => {
   const policy = parseAuditPolicy(policyText, 'policy.yaml', t.fail);
@@ -62,21 +79,11 @@ t.test('the first rule that matches decides', async (t) => {
 });
 
 t.test('events are lines of JSON', async (t) => {
-  const directory = temporaryDirectory(t);
-  const policyFile = join(directory, 'policy.yaml');
-  const logPath = join(directory, 'audit.log');
-  writeFileSync(policyFile, policyText);
-  const server = await startTestingServer({ settings: { audit: { policyFile, logPath } } });
-  const http = new TestingHttp(server);
+  const { http, finish } = await serveAudited(t);
   const maps = '/api/v1/namespaces/default/configmaps';
   const made = await http.post(maps, { metadata: { name: 'm' }, data: { a: 'b' } }, { 'user-agent': 'test' });
   const missing = await http.get(`${maps}/none`);
-  await http.close();
-  await server.stop();
-  const events = readFileSync(logPath, 'utf8')
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line));
+  const events = eventsIn(await finish());
   t.equal(events.length, 2);
   t.match(events[0], {
     kind: 'Event',
@@ -100,43 +107,25 @@ t.test('events are lines of JSON', async (t) => {
 });
 
 t.test('what admission notes about a request is in its record', async (t) => {
-  const directory = temporaryDirectory(t);
-  const policyFile = join(directory, 'policy.yaml');
-  const logPath = join(directory, 'audit.log');
-  writeFileSync(
-    policyFile,
-    'apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [{level: Metadata, resources: [{group: "", resources: [pods]}]}]',
+  const { http, finish } = await serveAudited(
+    t,
+    policyOf('{level: Metadata, resources: [{group: "", resources: [pods]}]}'),
   );
-  const server = await startTestingServer({ settings: { audit: { policyFile, logPath } } });
-  const http = new TestingHttp(server);
   const labels = { 'pod-security.kubernetes.io/audit': 'baseline' };
   await http.post('/api/v1/namespaces', { metadata: { name: 'watched', labels } });
   await http.post('/api/v1/namespaces/watched/serviceaccounts', { metadata: { name: 'default' } });
-  const policies = '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolic';
-  const resourceRules = [{ operations: ['CREATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] }];
-  await http.post(`${policies}ies`, {
-    metadata: { name: 'names' },
-    spec: {
-      matchConstraints: { resourceRules },
-      validations: [{ expression: 'object.metadata.name.size() > 5', message: 'too short' }],
-      auditAnnotations: [{ key: 'name', valueExpression: '"it is " + object.metadata.name' }],
-    },
-  });
-  await http.post(`${policies}ybindings`, {
-    metadata: { name: 'all' },
-    spec: { policyName: 'names', validationActions: ['Audit'] },
-  });
+  const validations = [{ expression: 'object.metadata.name.size() > 5', message: 'too short' }];
+  const auditAnnotations = [{ key: 'name', valueExpression: '"it is " + object.metadata.name' }];
+  await enforcePolicy(http, 'names', coreRules(['pods']), { validations, auditAnnotations }, 'Audit');
   const made = await http.post('/api/v1/namespaces/watched/pods', {
     metadata: { name: 'web' },
     spec: { hostNetwork: true, containers: [{ name: 'web', image: 'web:1' }] },
   });
   t.equal(made.code, 201, made.text);
-  await http.close();
-  await server.stop();
-  const { annotations } = JSON.parse(readFileSync(logPath, 'utf8'));
+  const { annotations } = JSON.parse(await finish());
   const failure = annotations['validation.policy.admission.k8s.io/validation_failure'];
   t.match(JSON.parse(failure), [
-    { message: 'too short', policy: 'names', binding: 'all', expressionIndex: 0, validationActions: ['Audit'] },
+    { message: 'too short', policy: 'names', binding: 'names', expressionIndex: 0, validationActions: ['Audit'] },
   ]);
   t.match(annotations, {
     'names/name': 'it is web',
@@ -147,20 +136,7 @@ t.test('what admission notes about a request is in its record', async (t) => {
 });
 
 t.test('a watch is recorded when it begins and when it ends', async (t) => {
-  const directory = temporaryDirectory(t);
-  const policyFile = join(directory, 'policy.yaml');
-  const logPath = join(directory, 'audit.log');
-  writeFileSync(
-    policyFile,
-    'apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [{level: Metadata, verbs: [watch]}]',
-  );
-  const server = await startTestingServer({ settings: { audit: { policyFile, logPath } } });
-  const http = new TestingHttp(server);
-  const stages = () =>
-    readFileSync(logPath, 'utf8')
-      .split('\n')
-      .filter((line) => line !== '')
-      .map((line) => JSON.parse(line).stage);
+  const { server, http, finish } = await serveAudited(t, policyOf('{level: Metadata, verbs: [watch]}'));
   for await (const event of http.watch('/api/v1/namespaces?watch=1')) {
     t.equal(event.type, 'ADDED');
     break;
@@ -171,17 +147,15 @@ t.test('a watch is recorded when it begins and when it ends', async (t) => {
     t.equal(event.type, 'ADDED');
     break;
   }
-  await http.close();
-  await server.stop();
-  t.same(stages().sort(), ['ResponseComplete', 'ResponseComplete', 'ResponseStarted', 'ResponseStarted']);
-  t.match(readFileSync(logPath, 'utf8'), '"user":{"username":"system:kube-scheduler"');
+  const log = await finish();
+  const stages = eventsIn(log).map(({ stage }) => stage);
+  t.same(stages.sort(), ['ResponseComplete', 'ResponseComplete', 'ResponseStarted', 'ResponseStarted']);
+  t.match(log, '"user":{"username":"system:kube-scheduler"');
 });
 
 t.test('refusals are recorded with their reasons, and bodies in whatever form they come', async (t) => {
-  const directory = t.testdir({ policy: policyText });
-  const logPath = join(directory, 'log');
-  const server = await startTestingServer({ settings: { audit: { policyFile: join(directory, 'policy'), logPath } } });
-  const [admin, stranger] = [new TestingHttp(server), new TestingHttp(server, null)];
+  const { http: admin, connect, finish } = await serveAudited(t);
+  const stranger = connect(null);
   const maps = '/api/v1/namespaces/default/configmaps';
   await stranger.get(maps, { authorization: 'Bearer guess' });
   await stranger.get(maps, { 'impersonate-user': 'admin' });
@@ -190,12 +164,7 @@ t.test('refusals are recorded with their reasons, and bodies in whatever form th
   const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'in-protobuf' } };
   await admin.post(maps, encodeObject(object).toString(), { 'content-type': protobufType, accept: protobufType });
   for (const odd of ['null', '1.0', '{"metadata":7,"a":1.0}']) await admin.post(maps, odd);
-  await Promise.all([admin.close(), stranger.close()]);
-  await server.stop();
-  const events = readFileSync(logPath, 'utf8')
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line));
+  const events = eventsIn(await finish());
   const decision = 'authorization.k8s.io/decision';
   t.match(events, [
     { stage: 'ResponseStarted', user: { username: undefined }, responseStatus: { code: 401, reason: 'Unauthorized' } },
@@ -214,17 +183,12 @@ t.test('refusals are recorded with their reasons, and bodies in whatever form th
 });
 
 t.test('a refusal that quotes a Secret does not bring it into the log', async (t) => {
-  const directory = t.testdir({ policy: policyText });
-  const logPath = join(directory, 'log');
-  const server = await startTestingServer({ settings: { audit: { policyFile: join(directory, 'policy'), logPath } } });
-  const http = new TestingHttp(server);
+  const { http, finish } = await serveAudited(t);
   const secrets = '/api/v1/namespaces/default/secrets';
   const password = btoa('a password');
   await http.post(secrets, { metadata: { name: 's' }, data: { password } });
-  t.match((await http.patch(`${secrets}/s`, 'merge-patch+json', { data: { other: '!' } })).text, password);
-  await http.close();
-  await server.stop();
-  const log = readFileSync(logPath, 'utf8');
+  t.match((await http.merge(`${secrets}/s`, { data: { other: '!' } })).text, password);
+  const log = await finish();
   t.match(log, '"reason":"Invalid"');
   t.notMatch(log, password, 'not in the log');
 });

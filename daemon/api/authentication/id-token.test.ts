@@ -1,9 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { createServer } from 'node:https';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
-import { newCa, servingCertificate } from '../testing/certificates.ts';
+import { serveHttps } from '../testing/backends.ts';
 import { IdTokenVerifier } from './id-token.ts';
 
 const claims = { aud: 'cluster', exp: Math.floor(Date.now() / 1000) + 3600 };
@@ -17,20 +15,11 @@ async function keyNamed(kid: string) {
 t.test('keys follow the issuer, and outlast its absence', async (t) => {
   const [first, second] = [await keyNamed('first'), await keyNamed('second')];
   let served: typeof first | undefined = first;
-  const authority = newCa('issuers');
-  const issuer = createServer(servingCertificate(authority, 'IP:127.0.0.1'), (_, response) => {
+  const { url: issuerUrl, ca } = await serveHttps(t, (_, response) => {
     response.statusCode = served === undefined ? 503 : 200;
     response.end(JSON.stringify({ issuer: issuerUrl, jwks_uri: issuerUrl, keys: served?.keys }));
   });
-  const port = await listenOnLoopback(issuer);
-  t.teardown(() => issuer.close().closeAllConnections());
-  const issuerUrl = `https://127.0.0.1:${port}`;
-  const verifier = new IdTokenVerifier({
-    issuerUrl,
-    audiences: ['cluster'],
-    ca: authority.cert,
-    signingAlgorithms: ['ES256'],
-  });
+  const verifier = new IdTokenVerifier({ issuerUrl, audiences: ['cluster'], ca, signingAlgorithms: ['ES256'] });
   let now = 0;
   t.capture(performance, 'now', () => now);
 

@@ -22,8 +22,6 @@ const bodyWhen = (path: string, holds: (answer: Answer) => unknown): Promise<Ans
   });
 
 const isGone = ({ code }: Answer) => code === 404;
-const change = (path: string, patch: object) =>
-  admin.send('PATCH', path, patch, { 'content-type': 'application/merge-patch+json' });
 
 const askFor = (name: string, account: string, annotations = {}) =>
   admin.post(secrets, {
@@ -63,11 +61,13 @@ t.test('a Secret gets a token, which counts until the Secret is deleted', async 
 t.test('a token must be signed, be the one that is kept, and not be marked', async (t) => {
   const token = await tokenOf('b');
   const forged = token.replace(/[^.]+$/, (signature) => 'A'.repeat(signature.length));
-  await change(`${secrets}/b`, { stringData: { token: forged } });
+  await admin.merge(`${secrets}/b`, { stringData: { token: forged } });
   t.same([await whoIs(token), await whoIs(forged)], [undefined, undefined]);
-  await change(`${secrets}/b`, { stringData: { token } });
+  await admin.merge(`${secrets}/b`, { stringData: { token } });
   t.ok(await whoIs(token));
-  await change(`${secrets}/b`, { metadata: { labels: { 'kubernetes.io/legacy-token-invalid-since': '2026-01-01' } } });
+  await admin.merge(`${secrets}/b`, {
+    metadata: { labels: { 'kubernetes.io/legacy-token-invalid-since': '2026-01-01' } },
+  });
   t.equal(await whoIs(token), undefined);
 });
 
@@ -84,7 +84,7 @@ t.test('Secrets go with their account, and so do those that never had one', asyn
 t.test('a finalizer keeps no token alive: a bound one has a minute more', async (t) => {
   const legacy = await tokenOf('d');
   const bound = (await admin.post(`${accounts}/d/token`, {})).body.status.token;
-  await change(`${accounts}/d`, { metadata: { finalizers: ['example.com/never'] } });
+  await admin.merge(`${accounts}/d`, { metadata: { finalizers: ['example.com/never'] } });
   await admin.delete(`${accounts}/d`);
   t.same([await whoIs(legacy), await whoIs(bound)], [undefined, 'system:serviceaccount:default:d']);
   const { now } = Date;

@@ -5,13 +5,12 @@ import { clusterrolebindings, configmaps, pods, roles, serviceaccounts } from '.
 import { until } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { certificate, newCa, servingCertificate } from '../testing/certificates.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import type { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const marker = 'marker-of-shop';
 const namespace = 'default';
 const authority = newCa('test');
-const administrator = { name: 'admin', groups: ['system:masters'] };
 const history = { directory: t.testdir(), retentionMs: 3_600_000, maxBytes: '16Mi' };
 const removed = new Set<string>();
 const listeners = new Set<() => void>();
@@ -24,15 +23,12 @@ const tls = {
     return () => listeners.delete(listener);
   },
 };
-const server = await startTestingServer({ authority, settings: { history, tls } });
-t.teardown(() => server.stop());
-const admin = server.api.clientFor(administrator);
+const served = await serveApi(t, { authority, settings: { history, tls } });
+const admin = served.client;
 
 function connect({ name, groups }, unit?: string): TestingHttp {
   const subject = `${unit ? `/OU=${unit}` : ''}${groups.map((group) => `/O=${group}`).join('')}/CN=${name}`;
-  const http = new TestingHttp(server, certificate(subject, ['extendedKeyUsage=clientAuth'], authority));
-  t.teardown(() => http.close());
-  return http;
+  return served.connect(certificate(subject, ['extendedKeyUsage=clientAuth'], authority));
 }
 
 const components = Object.fromEntries(
@@ -143,13 +139,9 @@ t.test("the roles of a certificate's subject do not apply to an agent", async (t
       { kind: 'User', name: 'system:kube-proxy' },
     ],
   });
+  const service = { metadata: { name: 'chosen' }, spec: { ports: [{ port: 443 }] } };
   const create = async (http: TestingHttp) =>
-    (
-      await http.post('/api/v1/namespaces/kube-system/services?dryRun=All', {
-        metadata: { name: 'chosen' },
-        spec: { ports: [{ port: 443 }] },
-      })
-    ).code;
+    (await http.post('/api/v1/namespaces/kube-system/services?dryRun=All', service)).code;
   const user = connect(agentSubjects.coredns);
   await until(async () => (await create(user)) === 201);
   for (const [name, http] of all) t.equal(await create(http), 403, name);
@@ -171,12 +163,11 @@ t.test("a server takes the right to create Services out of an earlier release's 
   const store = new MemoryStore();
   const key = { namespace: 'kube-system', name: 'system:coredns' };
   const rule = (resource: string) => ({ verbs: ['create'], apiGroups: [''], resources: [resource] });
-  const earlier = await startTestingServer({ store, authority });
-  const { rules } = await earlier.api.clientFor(administrator).get(roles, key);
+  const earlier = await serveApi(t, { store, authority });
+  const { rules } = await earlier.client.get(roles, key);
   const stored = { rules: [rule('services'), ...rules, rule('events')] };
-  await earlier.api.clientFor(administrator).patch(roles, key, stored, { type: 'merge' });
+  await earlier.client.patch(roles, key, stored, { type: 'merge' });
   await earlier.stop();
-  const upgraded = await startTestingServer({ store, authority });
-  t.teardown(() => upgraded.stop());
-  t.same((await upgraded.api.clientFor(administrator).get(roles, key)).rules, [...rules, rule('events')]);
+  const upgraded = await serveApi(t, { store, authority });
+  t.same((await upgraded.client.get(roles, key)).rules, [...rules, rule('events')]);
 });

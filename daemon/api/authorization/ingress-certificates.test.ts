@@ -1,12 +1,10 @@
 import t from 'tap';
 import type { Secret } from '../../apimachinery/types/core-v1.ts';
 import { ingressclasses, ingresses, secrets } from '../../apimachinery/types/resources.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 t.test('a node that serves Ingresses reads the secrets that they name, and no others', async (t) => {
-  const server = await startTestingServer();
-  t.teardown(() => server.stop());
-  const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+  const { server, client: admin } = await serveApi(t);
   const ingress = server.api.clientFor({
     name: 'system:serviceaccount:kube-system:balsa-ingress',
     groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],

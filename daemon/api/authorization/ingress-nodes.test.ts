@@ -3,21 +3,18 @@ import { agentSubjects } from '../../apimachinery/balsa/agent-identity.ts';
 import { ingressNodeLabel } from '../../apimachinery/balsa/ingress-nodes.ts';
 import { ingressclasses, ingresses, nodes, secrets } from '../../apimachinery/types/resources.ts';
 import { certificate, newCa } from '../testing/certificates.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import type { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 const authority = newCa('test');
-const server = await startTestingServer({ authority, settings: { access: { onlyLabelledNodes: true } } });
-t.teardown(() => server.stop());
-const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+const settings = { access: { onlyLabelledNodes: true } };
+const { server, client: admin, connect } = await serveApi(t, { authority, settings });
 const kubeletOf = (node: string) => server.api.clientFor({ name: `system:node:${node}`, groups: ['system:nodes'] });
 
 function proxyOf(node: string): TestingHttp {
   const { name, groups } = agentSubjects['balsa-ingress'];
   const subject = `/OU=${node}${groups.map((group) => `/O=${group}`).join('')}/CN=${name}`;
-  const http = new TestingHttp(server, certificate(subject, ['extendedKeyUsage=clientAuth'], authority));
-  t.teardown(() => http.close());
-  return http;
+  return connect(certificate(subject, ['extendedKeyUsage=clientAuth'], authority));
 }
 
 const [edge, worker] = [proxyOf('edge'), proxyOf('worker')];

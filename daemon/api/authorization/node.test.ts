@@ -19,11 +19,9 @@ import {
   localPathObject,
   makeRequestAnnotation,
 } from '../../volumes/directories/rules/volume.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
-const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+const { server, client: admin } = await serveApi(t);
 const kubelet = server.api.clientFor({ name: 'system:node:n1', groups: ['system:nodes', 'system:authenticated'] });
 const namespace = 'default';
 const failure = (promise: Promise<unknown>) =>

@@ -1,9 +1,10 @@
-import { createServer } from 'node:https';
+import { json } from 'node:stream/consumers';
 import t from 'tap';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
-import { createCa, issue } from '../../transport/tls/certificate.ts';
-import { type Answer, TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
+import { serveHttps } from '../testing/backends.ts';
+import type { Answer } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { crds, untilCrd } from '../testing/set-up.ts';
 
 interface Endpoint {
   apiVersion: string;
@@ -19,93 +20,35 @@ function convert(object: Endpoint, apiVersion: string): Endpoint {
   return { ...object, apiVersion, spec: { host: name, port: Number(number) } };
 }
 
-async function startConverter() {
-  const now = new Date();
-  const authority = await createCa('converter-ca', now);
-  const pair = await issue(authority, { commonName: 'c', names: ['127.0.0.1'], usages: ['server'], days: 1 }, now);
-  let failing = false;
-  const server = createServer(pair, (request, response) => {
-    let body = '';
-    request.on('data', (chunk) => {
-      body += String(chunk);
-    });
-    request.on('end', () => {
-      const { request: asked } = JSON.parse(body) as {
-        request: { uid: string; desiredAPIVersion: string; objects: Endpoint[] };
-      };
-      response.setHeader('content-type', 'application/json');
-      response.end(
-        JSON.stringify({
-          apiVersion: 'apiextensions.k8s.io/v1',
-          kind: 'ConversionReview',
-          response: failing
-            ? { uid: asked.uid, result: { status: 'Failure', message: 'not today' } }
-            : {
-                uid: asked.uid,
-                result: { status: 'Success' },
-                convertedObjects: asked.objects.map((object) => convert(object, asked.desiredAPIVersion)),
-              },
-        }),
-      );
-    });
-  });
-  const port = await listenOnLoopback(server);
-  return {
-    config: {
-      url: `https://127.0.0.1:${port}/convert`,
-      caBundle: Buffer.from(authority.cert).toString('base64'),
-    },
-    fail: (now: boolean) => {
-      failing = now;
-    },
-    close: () =>
-      new Promise<void>((resolve) => {
-        server.closeAllConnections();
-        server.close(() => resolve());
-      }),
-  };
-}
+let isFailing = false;
+const converter = await serveHttps(t, async (request, response) => {
+  const review = (await json(request)) as { request: { uid: string; desiredAPIVersion: string; objects: Endpoint[] } };
+  const { uid, desiredAPIVersion, objects } = review.request;
+  const answer = isFailing
+    ? { uid, result: { status: 'Failure', message: 'not today' } }
+    : { uid, result: { status: 'Success' }, convertedObjects: objects.map((one) => convert(one, desiredAPIVersion)) };
+  response.setHeader('content-type', 'application/json');
+  response.end(JSON.stringify({ apiVersion: 'apiextensions.k8s.io/v1', kind: 'ConversionReview', response: answer }));
+});
 
-const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const path = (version: string) => `/apis/example.com/${version}/namespaces/default/endings`;
 
 const typed = (version: string) => ({ apiVersion: `example.com/${version}`, kind: 'Ending' });
 
 t.test('conversion by a webhook', async (t) => {
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
-  const converter = await startConverter();
-  t.teardown(async () => {
-    await http.close();
-    await server.stop();
-    await converter.close();
-  });
-  const version = (name: string, storage: boolean, properties: object) => ({
-    name,
-    served: true,
-    storage,
-    selectableFields: [{ jsonPath: name === 'v1' ? '.spec.address' : '.spec.host' }],
-    schema: { openAPIV3Schema: { type: 'object', properties: { spec: { type: 'object', properties } } } },
-  });
+  const { server, http } = await serveApi(t);
+  const version = (name: string, storage: boolean, properties) => {
+    const schema = { type: 'object', properties: { spec: { type: 'object', properties } } };
+    const selectableFields = [{ jsonPath: name === 'v1' ? '.spec.address' : '.spec.host' }];
+    return crdVersion(name, schema, { storage, selectableFields });
+  };
   const v2Fields = { host: { type: 'string' }, port: { type: 'integer', maximum: 100 } };
-  const made = await http.post(crds, {
-    metadata: { name: 'endings.example.com' },
-    spec: {
-      group: 'example.com',
-      scope: 'Namespaced',
-      names: { plural: 'endings', kind: 'Ending' },
-      versions: [version('v1', true, { address: { type: 'string' } }), version('v2', false, v2Fields)],
-      conversion: {
-        strategy: 'Webhook',
-        webhook: { clientConfig: converter.config, conversionReviewVersions: ['v1'] },
-      },
-    },
-  });
+  const versions = [version('v1', true, { address: { type: 'string' } }), version('v2', false, v2Fields)];
+  const clientConfig = { url: `${converter.url}/convert`, caBundle: btoa(converter.ca) };
+  const conversion = { strategy: 'Webhook', webhook: { clientConfig, conversionReviewVersions: ['v1'] } };
+  const made = await http.post(crds, customDefinition('Ending', { versions, conversion }));
   t.equal(made.code, 201, made.text);
-  for await (const { object } of http.watch(`${crds}?watch=true&fieldSelector=metadata.name=endings.example.com`)) {
-    const crd: Answer['body'] = object;
-    if (crd.status?.conditions?.some((one: { type: string }) => one.type === 'Established')) break;
-  }
+  await untilCrd(http, 'endings.example.com');
 
   await t.test('each version shows its own form, and one is stored', async (t) => {
     await http.post(path('v1'), { ...typed('v1'), metadata: { name: 'one' }, spec: { address: 'a:1' } });
@@ -123,9 +66,9 @@ t.test('conversion by a webhook', async (t) => {
       { host: 'a', port: 1 },
       { host: 'b', port: 2 },
     ]);
-    const patched = await http.patch(`${path('v2')}/two`, 'merge-patch+json', { spec: { port: 3 } });
+    const patched = await http.merge(`${path('v2')}/two`, { spec: { port: 3 } });
     t.same(patched.body.spec, { host: 'b', port: 3 });
-    t.equal((await http.patch(`${path('v2')}/two`, 'merge-patch+json', { spec: { port: 101 } })).code, 422);
+    t.equal((await http.merge(`${path('v2')}/two`, { spec: { port: 101 } })).code, 422);
     t.equal((await http.get(`${path('v1')}/two`)).body.spec.address, 'b:3');
   });
 
@@ -133,9 +76,9 @@ t.test('conversion by a webhook', async (t) => {
     const events: string[] = [];
     const watching = http.watch(`${path('v2')}?watch=true`);
     for await (const { type, object } of watching) {
-      const { metadata, spec }: Answer['body'] = object;
+      const { metadata, spec } = object;
       events.push(`${type} ${metadata.name} ${spec.host}:${spec.port}`);
-      if (events.length === 2) await http.patch(`${path('v1')}/one`, 'merge-patch+json', { spec: { address: 'c:9' } });
+      if (events.length === 2) await http.merge(`${path('v1')}/one`, { spec: { address: 'c:9' } });
       if (events.length === 3) break;
     }
     t.same(events, ['ADDED one a:1', 'ADDED two b:3', 'MODIFIED one c:9']);
@@ -148,12 +91,12 @@ t.test('conversion by a webhook', async (t) => {
     const started = (await http.get(path('v2'))).body.metadata.resourceVersion;
     await made('s1', 'x:1');
     await made('s2', 'y:1');
-    await http.patch(`${path('v1')}/s1`, 'merge-patch+json', { spec: { address: 'x:2' } });
-    await http.patch(`${path('v1')}/s1`, 'merge-patch+json', { spec: { address: 'z:2' } });
+    await http.merge(`${path('v1')}/s1`, { spec: { address: 'x:2' } });
+    await http.merge(`${path('v1')}/s1`, { spec: { address: 'z:2' } });
     for await (const { type, object } of http.watch(
       `${path('v2')}?watch=true&fieldSelector=spec.host=x&resourceVersion=${started}`,
     )) {
-      const { metadata, spec }: Answer['body'] = object;
+      const { metadata, spec } = object;
       events.push(`${type} ${metadata.name} ${spec.host}:${spec.port}`);
       if (events.length === 3) break;
     }
@@ -170,18 +113,18 @@ t.test('conversion by a webhook', async (t) => {
 
   await t.test('a conversion that fails is an error of the server', async (t) => {
     await http.post(path('v1'), { ...typed('v1'), metadata: { name: 'three' }, spec: { address: 'd:4' } });
-    converter.fail(true);
+    isFailing = true;
     const failed = await http.get(`${path('v2')}/three`);
     t.equal(failed.code, 500);
     t.equal(failed.body.message, 'conversion webhook for example.com/v1, Kind=Ending failed: not today');
     t.equal((await http.get(`${path('v1')}/three`)).code, 200, 'the stored version needs none');
-    converter.fail(false);
+    isFailing = false;
     t.equal((await http.delete(`${path('v2')}/three`)).code, 200);
   });
 
   await t.test('what was stored in another version than today shows its own form in each', async (t) => {
     const versions = [version('v1', false, { address: { type: 'string' } }), version('v2', true, v2Fields)];
-    const changed = await http.patch(`${crds}/endings.example.com`, 'merge-patch+json', { spec: { versions } });
+    const changed = await http.merge(`${crds}/endings.example.com`, { spec: { versions } });
     t.equal(changed.code, 200, changed.text);
     await http.post(path('v1'), { ...typed('v1'), metadata: { name: 'later' }, spec: { address: 'e:5' } });
     const stored = await server.store.range({ key: Buffer.from('/registry/example.com/endings/default/later') });

@@ -1,39 +1,26 @@
 import t from 'tap';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { Discovery } from '../discovery/discovery.ts';
 import { OpenApi } from '../openapi/openapi.ts';
 import { StoredObject } from '../registry/stored-object.ts';
-import { TestingHttp } from '../testing/http.ts';
 import { serveApi } from '../testing/serve-api.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { crds, untilCrd } from '../testing/set-up.ts';
 import { customOpenApi } from './openapi.ts';
 
-const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-
-const crd = (group, kind, openAPIV3Schema = { type: 'object' }) => ({
-  metadata: { name: `${kind.toLowerCase()}s.${group}` },
-  spec: {
-    group,
-    scope: 'Cluster',
-    names: { plural: `${kind.toLowerCase()}s`, kind },
-    versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } }],
-  },
-});
+const crd = (group, kind, schema = { type: 'object' }) =>
+  customDefinition(kind, { group, scope: 'Cluster', versions: [crdVersion('v1', schema)] });
 
 async function establish(http, body) {
   await http.post(crds, body);
-  for await (const { object } of http.watch(`${crds}?watch=1&fieldSelector=metadata.name=${body.metadata.name}`)) {
-    if (object.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True')) return;
-  }
+  await untilCrd(http, body.metadata.name);
 }
 
 t.test('the work for CRDs grows with their number, not with its square', async (t) => {
   const count = 20;
   const store = new MemoryStore();
-  const first = await startTestingServer({ store });
-  const creator = new TestingHttp(first);
-  for (let i = 0; i < count; i++) await establish(creator, crd(`g${i % 2}.example.com`, `Kind${i}`));
-  await creator.close();
+  const first = await serveApi(t, { store });
+  for (let i = 0; i < count; i++) await establish(first.http, crd(`g${i % 2}.example.com`, `Kind${i}`));
   await first.stop();
 
   let decodes = 0;

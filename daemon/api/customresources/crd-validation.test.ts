@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { FieldError } from '../resources/resource-descriptor.ts';
 import { validateVersions } from './crd-validation.ts';
@@ -14,11 +15,7 @@ const problemsOf = (definition: CustomResourceDefinition): string[] => {
 
 function definition(schema: object, version: object = {}): CustomResourceDefinition {
   const names = { plural: 'things', kind: 'Thing', singular: 'thing', listKind: 'ThingList' };
-  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: schema }, ...version }];
-  return {
-    metadata: { name: 'things.example.com' },
-    spec: { group: 'example.com', scope: 'Namespaced', names, versions },
-  } as CustomResourceDefinition;
+  return customDefinition('Thing', { names, versions: [crdVersion('v1', schema, version)] });
 }
 
 /** What is wrong with the schema of `spec`, without the path and the value that every message begins with. */

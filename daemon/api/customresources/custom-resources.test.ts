@@ -1,10 +1,10 @@
 import t from 'tap';
-import { apiError } from '../../apimachinery/api-error.ts';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import { soon } from '../../lib/testing/eventually.ts';
-import type { Answer, TestingHttp } from '../testing/http.ts';
+import type { Answer } from '../testing/http.ts';
 import { serveApi } from '../testing/serve-api.ts';
+import { crds, untilCrd } from '../testing/set-up.ts';
 
-const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const widgets = '/apis/example.com/v1/namespaces/default/widgets';
 
 const spec = {
@@ -48,10 +48,8 @@ const schema = {
   },
 };
 
-const definition = (plural: string, kind: string, versions: object[], names: object = {}) => ({
-  metadata: { name: `${plural}.example.com` },
-  spec: { group: 'example.com', scope: 'Namespaced', names: { plural, kind, ...names }, versions },
-});
+const definition = (plural: string, kind: string, versions, names = {}) =>
+  customDefinition(kind, { names: { plural, kind, ...names }, versions });
 
 const v1 = {
   name: 'v1',
@@ -82,17 +80,8 @@ const widget = (name: string, of: object) => ({
   spec: of,
 });
 
-/** Resolves when the CRD is as `wanted`; the watch tells, no clock. */
-async function until(http: TestingHttp, name: string, wanted: (crd: Answer['body']) => boolean): Promise<void> {
-  for await (const { object } of http.watch(`${crds}?watch=true&fieldSelector=metadata.name=${name}`)) {
-    if (wanted(object)) return;
-  }
-  throw apiError('Timeout', `the watch of ${name} ended`);
-}
-
 const condition = (crd: Answer['body'], type: string) =>
   crd.status?.conditions?.find((one: { type: string }) => one.type === type);
-const established = (crd: Answer['body']) => condition(crd, 'Established')?.status === 'True';
 
 t.test('custom resources', async (t) => {
   const { server, http } = await serveApi(t);
@@ -106,7 +95,7 @@ t.test('custom resources', async (t) => {
     );
     t.equal(made.code, 201);
     t.same(made.body.status.storedVersions, ['v1']);
-    await until(http, 'widgets.example.com', established);
+    await untilCrd(http, 'widgets.example.com');
     const { body } = await http.get(`${crds}/widgets.example.com`);
     t.match(condition(body, 'NamesAccepted'), { status: 'True', reason: 'NoConflicts', message: 'no conflicts found' });
     t.match(condition(body, 'Established'), { reason: 'InitialNamesAccepted' });
@@ -131,16 +120,9 @@ t.test('custom resources', async (t) => {
     const properties = {
       status: { type: 'object', default: status, properties: { observedGeneration: { type: 'integer' } } },
     };
-    const version = {
-      name: 'v1',
-      served: true,
-      storage: true,
-      subresources: { status: {} },
-      schema: { openAPIV3Schema: { type: 'object', properties } },
-    };
-    const { spec } = definition('releases', 'Release', [version]);
-    await http.post(crds, { metadata: { name: 'releases.example.org' }, spec: { ...spec, group: 'example.org' } });
-    await until(http, 'releases.example.org', established);
+    const versions = [crdVersion('v1', { type: 'object', properties }, { subresources: { status: {} } })];
+    await http.post(crds, customDefinition('Release', { group: 'example.org', versions }));
+    await untilCrd(http, 'releases.example.org');
 
     const releases = '/apis/example.org/v1/namespaces/default/releases';
     const release = {
@@ -221,7 +203,7 @@ t.test('custom resources', async (t) => {
       '"at":1734523456789012345',
     );
     t.match((await http.post(widgets, text)).text, '"at":1734523456789012345');
-    await http.patch(`${widgets}/long`, 'merge-patch+json', { metadata: { labels: { a: 'b' } } });
+    await http.merge(`${widgets}/long`, { metadata: { labels: { a: 'b' } } });
     for (const query of ['', '?pretty=true']) {
       t.match((await http.get(`${widgets}/long${query}`)).text, /"at": ?1734523456789012345/);
     }
@@ -266,7 +248,7 @@ t.test('custom resources', async (t) => {
     const long = await http.post(widgets, widget('long', { size: 1, wait: '2m' }));
     t.match(messages(long), ['spec: Invalid value: wait is too long']);
     await http.post(widgets, widget('red', { size: 1, colour: 'red', wait: '30s' }));
-    const green = await http.patch(`${widgets}/red`, 'merge-patch+json', { spec: { colour: 'green' } });
+    const green = await http.merge(`${widgets}/red`, { spec: { colour: 'green' } });
     t.match(messages(green), ['spec: Invalid value: colour is immutable']);
     t.equal(
       (await http.patch(`${widgets}/red`, 'json-patch+json', [{ op: 'replace', path: '/spec/size', value: 3 }])).body
@@ -277,17 +259,17 @@ t.test('custom resources', async (t) => {
   });
 
   await t.test('status and scale are paths of their own', async (t) => {
-    const status = await http.patch(`${widgets}/red/status`, 'merge-patch+json', {
+    const status = await http.merge(`${widgets}/red/status`, {
       spec: { size: 9 },
       status: { size: 7, selector: 'a=b' },
     });
     t.equal(status.code, 200);
     t.match(status.body, { spec: { size: 3 }, status: { size: 7 }, metadata: { generation: 2 } });
-    const main = await http.patch(`${widgets}/red`, 'merge-patch+json', { status: { size: 8 } });
+    const main = await http.merge(`${widgets}/red`, { status: { size: 8 } });
     t.equal(main.body.status.size, 7);
     const scale = await http.get(`${widgets}/red/scale`);
     t.match(scale.body, { kind: 'Scale', spec: { replicas: 3 }, status: { replicas: 7, selector: 'a=b' } });
-    await http.patch(`${widgets}/red/scale`, 'merge-patch+json', { spec: { replicas: 5 } });
+    await http.merge(`${widgets}/red/scale`, { spec: { replicas: 5 } });
     t.equal((await http.get(`${widgets}/red`)).body.spec.size, 5);
     const apply = (replicas: number) =>
       http.patch(`${widgets}/red/scale?fieldManager=scaler`, 'apply-patch+yaml', {
@@ -420,18 +402,18 @@ t.test('custom resources', async (t) => {
     for await (const _ of watching) {
       // Ends when the new schema is served.
     }
-    const two = await http.patch(`${widgets}/two`, 'merge-patch+json', { spec: { name: 'b' } });
+    const two = await http.merge(`${widgets}/two`, { spec: { name: 'b' } });
     t.equal(two.code, 200, two.text);
-    t.equal((await http.patch(`${widgets}/two`, 'merge-patch+json', { spec: { size: 0 } })).code, 422);
+    t.equal((await http.merge(`${widgets}/two`, { spec: { size: 0 } })).code, 422);
   });
 
   await t.test('another version may be stored from now on; what is stored already is still read', async (t) => {
     const { body } = await http.get(`${crds}/widgets.example.com`);
     for (const version of body.spec.versions) version.storage = version.name === 'v3';
     t.equal((await http.put(`${crds}/widgets.example.com`, body)).code, 200);
-    await until(http, 'widgets.example.com', (crd) => crd.status.storedVersions.length === 2);
+    await untilCrd(http, 'widgets.example.com', (crd) => crd.status.storedVersions.length === 2);
     t.equal((await http.get(`${widgets}/two`)).body.apiVersion, 'example.com/v1');
-    await http.patch(`${widgets}/two`, 'merge-patch+json', { spec: { size: 4 } });
+    await http.merge(`${widgets}/two`, { spec: { size: 4 } });
     const stored = await server.store.range({ key: Buffer.from('/registry/example.com/widgets/default/two') });
     t.match(stored.kvs[0]!.value.toString(), /"apiVersion":"example.com\/v3"/);
     const latest = (await http.get(`${crds}/widgets.example.com`)).body;
@@ -447,17 +429,16 @@ t.test('custom resources', async (t) => {
   await t.test('an old object keeps the fields of its version, which the stored version lacks', async (t) => {
     const version = (name: string, field: string, storage: boolean) => {
       const properties = { [field]: { type: 'string' }, both: { type: 'string' } };
-      const openAPIV3Schema = { type: 'object', properties: { spec: { type: 'object', properties } } };
-      return { name, served: true, storage, schema: { openAPIV3Schema } };
+      return crdVersion(name, { type: 'object', properties: { spec: { type: 'object', properties } } }, { storage });
     };
     const versions = (stored: string) => [version('v1', 'old', stored === 'v1'), version('v2', 'new', stored === 'v2')];
     const path = (name: string) => `/apis/example.com/${name}/namespaces/default/notes`;
     await http.post(crds, definition('notes', 'Note', versions('v1')));
-    await until(http, 'notes.example.com', established);
+    await untilCrd(http, 'notes.example.com');
     const spec = { old: 'kept', both: 'b' };
     await http.post(path('v1'), { apiVersion: 'example.com/v1', kind: 'Note', metadata: { name: 'a' }, spec });
 
-    await http.patch(`${crds}/notes.example.com`, 'merge-patch+json', { spec: { versions: versions('v2') } });
+    await http.merge(`${crds}/notes.example.com`, { spec: { versions: versions('v2') } });
     const probe = { apiVersion: 'example.com/v2', kind: 'Note', metadata: { name: 'probe' }, spec: { new: 'n' } };
     await soon('v2 is stored', async () => {
       const { body } = await http.post(path('v2'), probe);
@@ -477,22 +458,12 @@ t.test('custom resources', async (t) => {
   });
 
   await t.test('bad definitions are refused, names that are taken wait', async (t) => {
-    const bad = definition('gadgets', 'Gadget', [
-      {
-        ...v1,
-        schema: {
-          openAPIV3Schema: {
-            type: 'object',
-            properties: {
-              spec: {
-                properties: { x: { type: 'array' } },
-              },
-            },
-            anyOf: [{ properties: { y: { type: 'string' } } }],
-          },
-        },
-      },
-    ]);
+    const openAPIV3Schema = {
+      type: 'object',
+      properties: { spec: { properties: { x: { type: 'array' } } } },
+      anyOf: [{ properties: { y: { type: 'string' } } }],
+    };
+    const bad = definition('gadgets', 'Gadget', [{ ...v1, schema: { openAPIV3Schema } }]);
     const refused = await http.post(crds, bad);
     t.equal(refused.code, 422);
     const at = 'spec.validation.openAPIV3Schema';
@@ -516,7 +487,7 @@ t.test('custom resources', async (t) => {
     t.match(own.body.message, 'metadata.annotations[api-approved.kubernetes.io]: Required value: protected groups');
 
     await http.post(crds, definition('things', 'Widget', [v1]));
-    await until(http, 'things.example.com', (crd) => condition(crd, 'NamesAccepted') !== undefined);
+    await untilCrd(http, 'things.example.com', (crd) => condition(crd, 'NamesAccepted') !== undefined);
     const { body } = await http.get(`${crds}/things.example.com`);
     t.match(condition(body, 'NamesAccepted'), {
       status: 'False',
@@ -528,7 +499,7 @@ t.test('custom resources', async (t) => {
   });
 
   await t.test('a definition takes its objects with it', async (t) => {
-    await http.patch(`${widgets}/one`, 'merge-patch+json', { metadata: { finalizers: ['example.com/hold'] } });
+    await http.merge(`${widgets}/one`, { metadata: { finalizers: ['example.com/hold'] } });
     // Objects of all namespaces are never deleted in one request.
     t.equal((await http.delete('/apis/example.com/v1/widgets')).code, 404);
     const tried = await http.delete(`${crds}/widgets.example.com?dryRun=All`);
@@ -539,21 +510,21 @@ t.test('custom resources', async (t) => {
     t.equal(condition(deletion.body, 'Terminating')?.reason, 'InstanceDeletionPending');
     t.equal(deletion.body.metadata.generation, tried.body.metadata.generation);
     t.same(deletion.body.metadata.finalizers, ['customresourcecleanup.apiextensions.k8s.io']);
-    await until(http, 'widgets.example.com', (crd) => condition(crd, 'Terminating')?.status === 'True');
+    await untilCrd(http, 'widgets.example.com', (crd) => condition(crd, 'Terminating')?.status === 'True');
     const late = await http.post(widgets, widget('late', { size: 3 }));
     t.equal(late.code, 403);
     t.match(late.body.message, /create not allowed while custom resource definition is terminating$/);
     const events = http.watch(`${crds}?watch=true&fieldSelector=metadata.name=widgets.example.com`);
     // The watch is open before the CRD can go.
     await events.next();
-    await http.patch(`${widgets}/one`, 'merge-patch+json', { metadata: { finalizers: null } });
+    await http.merge(`${widgets}/one`, { metadata: { finalizers: null } });
     for await (const { type } of events) if (type === 'DELETED') break;
     const left = await server.store.range({
       key: Buffer.from('/registry/example.com/widgets/'),
       rangeEnd: Buffer.from('/registry/example.com/widgets0'),
     });
     t.equal(left.kvs.length, 0);
-    await until(http, 'things.example.com', established);
+    await untilCrd(http, 'things.example.com');
     t.pass('the name that was taken is free for the one that waited');
   });
 });

@@ -1,16 +1,11 @@
 import t from 'tap';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import { customOpenApi } from './openapi.ts';
 
-const crd = (openAPIV3Schema: object, more: object = {}): CustomResourceDefinition => ({
-  metadata: { name: 'widgets.example.com' },
-  spec: {
-    group: 'example.com',
-    scope: 'Namespaced',
-    names: { plural: 'widgets', kind: 'Widget', listKind: 'Widgets' },
-    versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema }, ...more }],
-  },
-});
+const names = { plural: 'widgets', kind: 'Widget', listKind: 'Widgets' };
+const crd = (schema: object, more: object = {}) =>
+  customDefinition('Widget', { names, versions: [crdVersion('v1', schema, more)] });
 const kinds = [{ group: 'example.com', kind: 'Widget', version: 'v1' }];
 const schemaIn = (flavour: 'v2' | 'v3', definition: CustomResourceDefinition, name = 'Widget') =>
   customOpenApi([definition], 'example.com', 'v1').schemas.get(`com.example.v1.${name}`)?.(flavour);

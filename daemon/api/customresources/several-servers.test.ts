@@ -1,48 +1,26 @@
 import t from 'tap';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { Deletion } from '../registry/deletion.ts';
 import { Reads } from '../registry/reads.ts';
 import { Writes } from '../registry/writes.ts';
-import { type Answer, TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { crds, untilCrd } from '../testing/set-up.ts';
 
-const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const gears = '/apis/example.com/v1/gears';
 
-const definition = {
-  metadata: { name: 'gears.example.com' },
-  spec: {
-    group: 'example.com',
-    scope: 'Cluster',
-    names: { plural: 'gears', kind: 'Gear' },
-    versions: [
-      {
-        name: 'v1',
-        served: true,
-        storage: true,
-        schema: { openAPIV3Schema: { type: 'object', properties: { teeth: { type: 'integer', default: 8 } } } },
-      },
-    ],
-  },
-};
+const schema = { type: 'object', properties: { teeth: { type: 'integer', default: 8 } } };
+const definition = customDefinition('Gear', { scope: 'Cluster', versions: [crdVersion('v1', schema)] });
 
 t.test('a definition made at one server is served by all, and by those that come later', async (t) => {
   const store = new MemoryStore();
-  const first = await startTestingServer({ store });
-  const second = await startTestingServer({ store });
-  const http = new TestingHttp(first);
-  const other = new TestingHttp(second);
-  const established = async (client: TestingHttp) => {
-    for await (const { object } of client.watch(`${crds}?watch=true`)) {
-      const crd: Answer['body'] = object;
-      const conditions: { type: string; status: string }[] = crd.status?.conditions ?? [];
-      if (conditions.some(({ type, status }) => type === 'Established' && status === 'True')) return;
-    }
-  };
+  const first = await serveApi(t, { store });
+  const second = await serveApi(t, { store });
+  const [http, other] = [first.http, second.http];
   t.equal((await http.post(crds, definition)).code, 201);
-  await established(http);
-  await established(other);
+  await untilCrd(http, definition.metadata.name);
+  await untilCrd(other, definition.metadata.name);
   t.equal(
     (await http.post(gears, { apiVersion: 'example.com/v1', kind: 'Gear', metadata: { name: 'one' } })).body.teeth,
     8,
@@ -51,19 +29,15 @@ t.test('a definition made at one server is served by all, and by those that come
   let answer = await other.get(`${gears}/one`);
   while (answer.code === 404) answer = await other.get(`${gears}/one`);
   t.equal(answer.body.teeth, 8);
-  t.equal((await other.patch(`${gears}/one`, 'merge-patch+json', { teeth: 9 })).code, 200);
+  t.equal((await other.merge(`${gears}/one`, { teeth: 9 })).code, 200);
   t.equal((await http.get(`${gears}/one`)).body.teeth, 9);
-  await Promise.all([http.close(), other.close()]);
   await first.stop();
   await second.stop();
 
-  const third = await startTestingServer({ store });
-  const late = new TestingHttp(third);
+  const { http: late } = await serveApi(t, { store });
   t.equal((await late.get(`${gears}/one`)).body.teeth, 9, 'served from the first moment on');
   const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
   t.match((await late.get('/apis', { accept })).text, '"resource":"gears"');
-  await late.close();
-  await third.stop();
 });
 
 for (const [owner, method, isCleanUp] of [
@@ -73,12 +47,7 @@ for (const [owner, method, isCleanUp] of [
 ] as const)
   t.test(`a server that stalls before its ${method} for a deleted CRD spares a recreated one`, async (t) => {
     const store = new MemoryStore();
-    const servers = [await startTestingServer({ store }), await startTestingServer({ store })];
-    const clients = servers.map((server) => new TestingHttp(server));
-    t.teardown(async () => {
-      for (const client of clients) await client.close();
-      for (const server of servers) await server.stop();
-    });
+    const clients = [(await serveApi(t, { store })).http, (await serveApi(t, { store })).http];
     const http = clients[0]!;
     const created = (path: string, object: object): Promise<unknown> =>
       until(async () => (await http.post(path, object)).code === 201);

@@ -1,19 +1,15 @@
 import t from 'tap';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import { crdOf, customKind } from '../../apimachinery/testing/custom-kind.ts';
 import { customresourcedefinitions, namespaces } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { controllerRows } from '../../controllers/controller-table.ts';
 import { startInProcessCluster } from '../../node/testing/in-process-cluster.ts';
 
 const boxes: Resource = {
-  group: 'example.com',
-  version: 'v1',
+  ...customKind('Box'),
   resource: 'boxes',
-  kind: 'Box',
-  namespaced: true,
   verbs: ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update'],
-  subresources: [],
-  definition: '',
 };
 
 /** Resolves when an event of the watch is the one that is waited for. */
@@ -35,22 +31,7 @@ t.test('the garbage collector and the namespace controller see custom resources'
   const { api, stop } = await startInProcessCluster({ controllers: { rows } });
   t.teardown(stop);
   const admin = api.clientFor({ name: 'admin', groups: ['system:masters'] });
-  await admin.create(customresourcedefinitions, {
-    metadata: { name: 'boxes.example.com' },
-    spec: {
-      group: 'example.com',
-      scope: 'Namespaced',
-      names: { plural: 'boxes', kind: 'Box' },
-      versions: [
-        {
-          name: 'v1',
-          served: true,
-          storage: true,
-          schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
-        },
-      ],
-    },
-  });
+  await admin.create(customresourcedefinitions, crdOf(boxes));
   await seen(admin, customresourcedefinitions, (_, { status }) =>
     (status?.conditions ?? []).some(({ type, status: value }) => type === 'Established' && value === 'True'),
   );

@@ -15,8 +15,8 @@ import { AgentTunnels } from '../../membership/tunnel/agent-tunnels.ts';
 import { dialTcp, dialTls } from '../../transport/dial.ts';
 import { serveTunnel, tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
 import { certificate, clientCertificate, newCa, servingCertificate } from '../testing/certificates.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { kubeletAt } from '../testing/set-up.ts';
 
 const authority = newCa('cluster');
 const removed = new Set();
@@ -26,13 +26,11 @@ const tls = {
   isRevoked: ({ node }) => removed.has(node),
 };
 const told = { isLeader: true, settings: { storedSettings: 'x'.repeat(40_000) } };
-const server = await startTestingServer({
+const { server, http } = await serveApi(t, {
   authority,
   settings: { tls, withoutPodNetwork: true, statusForAgents: () => told },
 });
-const http = new TestingHttp(server);
 const apiPort = Number(new URL(server.api.url).port);
-t.teardown(() => http.close().then(server.stop));
 
 const portOf = (listener): Promise<number> => listenOnLoopback(listener.unref());
 
@@ -59,15 +57,13 @@ async function startNode(name: string) {
     outer.on('close', () => inner.destroy());
   });
   const url = `https://127.0.0.1:${await portOf(nat)}`;
-  const place = (address: string, Port: number) => {
-    const status = { addresses: [{ type: 'InternalIP', address }], daemonEndpoints: { kubeletEndpoint: { Port } } };
-    return http.patch(`/api/v1/nodes/${name}/status`, 'merge-patch+json', { status });
-  };
+  const place = (address: string, port: number) =>
+    http.merge(`/api/v1/nodes/${name}/status`, { status: kubeletAt(address, port) });
   await http.post('/api/v1/nodes', { metadata: { name } });
   await place('127.0.0.2', apiPort);
   await http.post('/api/v1/namespaces/default/pods', pod(name, { nodeName: name }));
   const status = { podIP: '10.244.0.2', podIPs: [{ ip: '10.244.0.2' }] };
-  await http.patch(`/api/v1/namespaces/default/pods/${name}/status`, 'merge-patch+json', { status });
+  await http.merge(`/api/v1/namespaces/default/pods/${name}/status`, { status });
   const logger = createLogger('tunnel', 'silent');
   const choice = new ServerChoice({ nodeName: name, servers: [url], logger });
   const node = { clock: new ManualClock(), choice, held, mappings, place, secure, pair, renew() {} };

@@ -8,8 +8,8 @@ import { createLogger } from '../../lib/logger.ts';
 import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { aesCbc, aesGcm, identityTransformer, Keyring } from '../../store/encryption/transformer.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import type { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { parseEncryptionConfiguration } from './configuration.ts';
 import { EncryptionKeys } from './encryption-keys.ts';
 
@@ -84,11 +84,9 @@ t.test('secrets are sealed in the store and keys are rotated', async (t) => {
     (await store.range({ key: Buffer.from(key) })).kvs[0]?.value.toString('latin1') ?? '';
   const serve = async (text: string, act: (http: TestingHttp) => Promise<void>) => {
     writeFileSync(encryptionConfig, text);
-    const server = await startTestingServer({ store, settings: { encryptionConfig } });
-    const http = new TestingHttp(server);
+    const { http, stop } = await serveApi(t, { store, settings: { encryptionConfig } });
     await act(http);
-    await http.close();
-    await server.stop();
+    await stop();
   };
   const collection = '/api/v1/namespaces/default/secrets';
   const path = '/registry/secrets/default/s';
@@ -103,7 +101,7 @@ t.test('secrets are sealed in the store and keys are rotated', async (t) => {
   await serve(configuration(gcm('two', 2), gcm('one', 1)), async (http) => {
     const { body } = await http.get(`${collection}/s`);
     t.equal(body.data.a, 'aGlkZGVu', 'read with the key that wrote it');
-    await http.patch(`${collection}/s`, 'merge-patch+json', { metadata: { labels: { a: 'b' } } });
+    await http.merge(`${collection}/s`, { metadata: { labels: { a: 'b' } } });
     t.match(await stored(path), /^k8s:enc:aesgcm:v1:two:/, 'written with the newest');
   });
 });

@@ -2,14 +2,12 @@ import { request } from 'node:https';
 import t from 'tap';
 import { configmaps as configmapResource, pods } from '../../apimachinery/types/resources.ts';
 import { until } from '../../lib/testing/eventually.ts';
-import { TestingHttp } from '../testing/http.ts';
 import { serveApi } from '../testing/serve-api.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { bindRole } from '../testing/set-up.ts';
 
-const { server, http } = await serveApi(t);
+const { server, http, connect } = await serveApi(t);
 const slowUser = server.clientCertificate('slow', []);
-const slow = new TestingHttp(server, slowUser);
-t.teardown(() => slow.close());
+const slow = connect(slowUser);
 
 const flowControl = '/apis/flowcontrol.apiserver.k8s.io/v1';
 const uidOf = async (path: string): Promise<string> => (await http.get(`${flowControl}/${path}`)).body.metadata.uid;
@@ -47,7 +45,7 @@ t.test('the shipped objects are there, and put back', async (t) => {
   const old = await uidOf('flowschemas/catch-all');
   const back = (async () => {
     for await (const event of http.watch(`${flowControl}/flowschemas?watch=1&fieldSelector=metadata.name=catch-all`)) {
-      const { metadata } = event.object as unknown as { metadata: { uid: string } };
+      const { metadata } = event.object;
       if (event.type === 'ADDED' && metadata.uid !== old) return metadata.uid;
     }
     return old;
@@ -65,32 +63,22 @@ t.test('a request is told how it was sorted', async (t) => {
   t.equal(refused.headers['x-kubernetes-pf-flowschema-uid'], await uidOf('flowschemas/global-default'));
 });
 
-t.test('a level without room refuses, and says when to come back', async (t) => {
+/** Sends the user `slow`'s requests that `rule` matches to a new level without shares. */
+async function confine(schema: string, matchingPrecedence: number, rule: object, level: string, limitResponse: object) {
+  const limited = { nominalConcurrencyShares: 0, borrowingLimitPercent: 0, limitResponse };
   await http.post(`${flowControl}/prioritylevelconfigurations`, {
-    metadata: { name: 'one' },
-    spec: {
-      type: 'Limited',
-      limited: { nominalConcurrencyShares: 0, borrowingLimitPercent: 0, limitResponse: { type: 'Reject' } },
-    },
+    metadata: { name: level },
+    spec: { type: 'Limited', limited },
   });
-  await http.post(`${flowControl}/flowschemas`, {
-    metadata: { name: 'slow' },
-    spec: {
-      matchingPrecedence: 10,
-      priorityLevelConfiguration: { name: 'one' },
-      rules: [
-        {
-          subjects: [{ kind: 'User', user: { name: 'slow' } }],
-          resourceRules: [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'], namespaces: ['*'] }],
-        },
-      ],
-    },
-  });
-  await http.post('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
-    metadata: { name: 'slow' },
-    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'edit' },
-    subjects: [{ kind: 'User', name: 'slow', apiGroup: 'rbac.authorization.k8s.io' }],
-  });
+  const rules = [{ subjects: [{ kind: 'User', user: { name: 'slow' } }], resourceRules: [rule] }];
+  const spec = { matchingPrecedence, priorityLevelConfiguration: { name: level }, rules };
+  await http.post(`${flowControl}/flowschemas`, { metadata: { name: schema }, spec });
+}
+
+t.test('a level without room refuses, and says when to come back', async (t) => {
+  const everything = { verbs: ['*'], apiGroups: ['*'], resources: ['*'], namespaces: ['*'] };
+  await confine('slow', 10, everything, 'one', { type: 'Reject' });
+  await bindRole(http, 'edit', 'slow');
   // A body that is not complete keeps its request in flight; the server asks for it when the request has its seat.
   const body = JSON.stringify({ metadata: { name: 'late' } });
   const late = request(server.api.url + configmaps, {
@@ -126,26 +114,8 @@ t.test('a level without room refuses, and says when to come back', async (t) => 
 });
 
 t.test('an in-process client waits in the queue of its level like any other', async (t) => {
-  await http.post(`${flowControl}/prioritylevelconfigurations`, {
-    metadata: { name: 'narrow' },
-    spec: {
-      type: 'Limited',
-      limited: { nominalConcurrencyShares: 0, borrowingLimitPercent: 0, limitResponse: { type: 'Queue', queuing: {} } },
-    },
-  });
-  await http.post(`${flowControl}/flowschemas`, {
-    metadata: { name: 'narrow' },
-    spec: {
-      matchingPrecedence: 9,
-      priorityLevelConfiguration: { name: 'narrow' },
-      rules: [
-        {
-          subjects: [{ kind: 'User', user: { name: 'slow' } }],
-          resourceRules: [{ verbs: ['create'], apiGroups: [''], resources: ['configmaps'], namespaces: ['default'] }],
-        },
-      ],
-    },
-  });
+  const creates = { verbs: ['create'], apiGroups: [''], resources: ['configmaps'], namespaces: ['default'] };
+  await confine('narrow', 9, creates, 'narrow', { type: 'Queue', queuing: {} });
   // A consistent list returns once the caches have both.
   await http.get(`${flowControl}/flowschemas`);
   const client = server.api.clientFor({ name: 'slow', groups: ['system:authenticated'] });
@@ -159,10 +129,7 @@ t.test('an in-process client waits in the queue of its level like any other', as
 });
 
 t.test("a binding waits while nodes' requests queue, and other requests do not", async (t) => {
-  const small = await startTestingServer({ settings: { maxRequestsInflight: 10 } });
-  t.teardown(() => small.stop());
-  const admin = new TestingHttp(small);
-  t.teardown(() => admin.close());
+  const { server: small, http: admin } = await serveApi(t, { settings: { maxRequestsInflight: 10 } });
   const node = small.clientCertificate('system:node:a', ['system:nodes']);
   const headers = { 'content-type': 'application/json', 'content-length': 100 };
   const unfinished = Array.from({ length: 20 }, () => {

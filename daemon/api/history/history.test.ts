@@ -1,12 +1,13 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { compactWithHistory } from '../../store/history-mark.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { newCa, servingCertificate } from '../testing/certificates.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { crds, grantRole } from '../testing/set-up.ts';
 import { Journal } from './journal.ts';
 
 const authority = newCa('history');
@@ -15,8 +16,10 @@ const maps = '/api/v1/namespaces/default/configmaps';
 const secrets = '/api/v1/namespaces/default/secrets';
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
+const as = (user: string, group = 'system:authenticated') => ({ 'impersonate-user': user, 'impersonate-group': group });
+
 async function start(t, store, history, { host = '127.0.0.1', port = 0, ...settings } = {}) {
-  const server = await startTestingServer({
+  const { server, http, stop } = await serveApi(t, {
     store,
     authority,
     logLevel: 'silent',
@@ -28,23 +31,13 @@ async function start(t, store, history, { host = '127.0.0.1', port = 0, ...setti
       ...settings,
     },
   });
-  const http = new TestingHttp(server);
-  let stopped: Promise<void> | undefined;
-  const stop = () => (stopped ??= http.close().then(() => server.stop()));
-  t.teardown(stop);
-  const as = (user: string, group = 'system:authenticated') => ({
-    'impersonate-user': user,
-    'impersonate-group': group,
-  });
   return {
     http,
     stop,
-    as,
     port: Number(new URL(server.api.url).port),
     page: async (path: string, query = '', headers = {}) =>
       (await http.get(`${path}?history=true${query}`, headers)).body,
-    set: (path: string, data: object, manager = 'setter') =>
-      http.patch(`${path}?fieldManager=${manager}`, 'merge-patch+json', { data }),
+    set: (path: string, data: object, manager = 'setter') => http.merge(`${path}?fieldManager=${manager}`, { data }),
   };
 }
 
@@ -57,7 +50,7 @@ t.test('one server', async (t) => {
   });
   const audit = { policyFile: join(directory, 'policy.yaml'), logPath: join(directory, 'audit.log') };
   const store = new MemoryStore();
-  const { http, page, set, as } = await start(t, store, { directory: join(directory, 'history') }, { audit });
+  const { http, page, set } = await start(t, store, { directory: join(directory, 'history') }, { audit });
 
   await t.test('every change has its true time and manager, deletions and repeats within a second too', async (t) => {
     const windows: number[][] = [];
@@ -216,16 +209,8 @@ t.test('one server', async (t) => {
   });
 
   await t.test('custom resources, in the version asked for and with exact numbers', async (t) => {
-    const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-    await http.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-      metadata: { name: 'widgets.example.com' },
-      spec: {
-        group: 'example.com',
-        scope: 'Cluster',
-        names: { plural: 'widgets', kind: 'Widget' },
-        versions: ['v1', 'v2'].map((name) => ({ name, served: true, storage: name === 'v1', schema })),
-      },
-    });
+    const versions = [crdVersion('v1'), crdVersion('v2')];
+    await http.post(crds, customDefinition('Widget', { scope: 'Cluster', versions }));
     const widget = '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"},"size":9007199254740993}';
     await until(async () => (await http.post('/apis/example.com/v1/widgets', widget)).code === 201);
     await http.delete('/apis/example.com/v1/widgets/w');
@@ -329,19 +314,9 @@ t.test("a namespace's deleted objects: from disk and from other servers, for tho
   }
   await first.stop();
   const one = await start(t, store, { directory: join(directory, '1') });
-  const { http, as } = await start(
-    t,
-    store,
-    { directory: join(directory, '2') },
-    { host: '127.0.0.2', port: one.port },
-  );
-  const deleted = async (headers = {}, query = '') =>
-    (
-      await http.get(
-        `/api/v1/namespaces/default?history=deleted&after=${revisions[1]}&before=${revisions[4]}${query}`,
-        headers,
-      )
-    ).body;
+  const { http } = await start(t, store, { directory: join(directory, '2') }, { host: '127.0.0.2', port: one.port });
+  const between = `/api/v1/namespaces/default?history=deleted&after=${revisions[1]}&before=${revisions[4]}`;
+  const deleted = async (headers = {}, query = '') => (await http.get(between + query, headers)).body;
   const all = await deleted();
   t.same(
     [all.items.map(({ served, name }) => `${served.kind} ${name}`), all.warnings],
@@ -349,18 +324,8 @@ t.test("a namespace's deleted objects: from disk and from other servers, for tho
   );
   t.same((await deleted({}, `&afterTime=${Date.now() + 1}`)).items, []);
 
-  const grant = async (verb: string, name: string) => {
-    const roles = '/apis/rbac.authorization.k8s.io/v1/clusterrole';
-    await http.post(`${roles}s`, {
-      metadata: { name },
-      rules: [{ apiGroups: [''], resources: [name], verbs: [verb] }],
-    });
-    await http.post(`${roles}bindings`, {
-      metadata: { name },
-      roleRef: { kind: 'ClusterRole', name },
-      subjects: [{ kind: 'User', name: 'ann' }],
-    });
-  };
+  const grant = (verb: string, resource: string) =>
+    grantRole(http, resource, [{ apiGroups: [''], resources: [resource], verbs: [verb] }], 'ann');
   await grant('get', 'namespaces');
   await until(async () => /takes the right to list/.test((await deleted(as('ann'))).message));
   await grant('list', 'configmaps');

@@ -9,8 +9,7 @@ const path = '/api/v1/namespaces/default/configmaps';
 const as = (form: string) => `application/json;as=${form};v=v1;g=meta.k8s.io`;
 
 t.test('a long list, made in pieces, is the list as a whole', async (t) => {
-  const { server, http } = await serveApi(t, { logLevel: 'silent' });
-  const client = server.api.clientFor({ name: 'test', groups: ['system:masters'] });
+  const { server, http, client } = await serveApi(t, { logLevel: 'silent' });
   const annotations = { braces: '}{', quotes: '"}\\"\\', nested: '{"metadata":{}}' };
   for (let i = 0; i < 280; i++) {
     await client.create(configmaps, {
@@ -59,7 +58,7 @@ t.test('a long list, made in pieces, is the list as a whole', async (t) => {
 });
 
 t.test('tables that tell one object by the others', async (t) => {
-  const { server, http } = await serveApi(t, { logLevel: 'silent' });
+  const { http, client } = await serveApi(t, { logLevel: 'silent' });
   const names = async (list: string): Promise<string[]> =>
     (await http.get(list, { accept: as('Table') })).body.rows.map(({ cells }: { cells: string[] }) => cells[0]);
   const classes = '/apis/storage.k8s.io/v1/storageclasses';
@@ -69,7 +68,6 @@ t.test('tables that tell one object by the others', async (t) => {
   t.same(await names(classes), ['fast (default)', 'local-path', 'slow']);
   const [first] = await names('/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas');
   t.equal(first, 'exempt', 'the schema that is asked first');
-  const client = server.api.clientFor({ name: 'test', groups: ['system:masters'] });
   await Promise.all(
     Array.from({ length: 250 }, (_, i) =>
       client.create(storageclasses, { metadata: { name: `tape-${i}` }, provisioner: 'example.com/tape' }),
@@ -81,8 +79,7 @@ t.test('tables that tell one object by the others', async (t) => {
 });
 
 t.test('a client that leaves in the middle of a list costs nothing more', async (t) => {
-  const { server, http } = await serveApi(t, { logLevel: 'silent' });
-  const client = server.api.clientFor({ name: 'test', groups: ['system:masters'] });
+  const { server, http, client } = await serveApi(t, { logLevel: 'silent' });
   for (let i = 0; i < 260; i++) {
     await client.create(configmaps, {
       metadata: { namespace: 'default', name: `item-${i}` },

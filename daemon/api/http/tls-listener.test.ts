@@ -7,17 +7,20 @@ import { connect as connectSecurely } from 'node:tls';
 import t from 'tap';
 import { createLogger } from '../../lib/logger.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
+import type { Exchange } from './exchange.ts';
 import { type Listener, listen } from './tls-listener.ts';
 
 const now = new Date();
 const authority = await createCa('kubernetes', now);
 const pair = await issue(authority, { commonName: 'x', names: ['127.0.0.1'], usages: ['server'], days: 1 }, now);
-const listenAnywhere = (): Promise<Listener> =>
+const listenAnywhere = (
+  onExchange = (exchange: Exchange): unknown => exchange.respond(200, {}, 'here'),
+): Promise<Listener> =>
   listen({
     host: '127.0.0.1',
     port: 0,
     tls: { ...pair, clientCa: authority.cert },
-    onExchange: (exchange) => exchange.respond(200, {}, 'here'),
+    onExchange,
     logger: createLogger('test', 'silent'),
   });
 
@@ -60,13 +63,7 @@ t.test(
 );
 
 t.test('an upgrade waits for the responses before it', async (t) => {
-  const listener = await listen({
-    host: '127.0.0.1',
-    port: 0,
-    tls: { ...pair, clientCa: authority.cert },
-    onExchange: (exchange) => setImmediate(() => exchange.respond(200, {}, exchange.url)),
-    logger: createLogger('test', 'silent'),
-  });
+  const listener = await listenAnywhere((exchange) => setImmediate(() => exchange.respond(200, {}, exchange.url)));
   t.teardown(() => listener.close(0));
   const socket = connectSecurely({ port: listener.address.port, host: '127.0.0.1', ca: authority.cert });
   const ask = (path: string, more = '') => `GET ${path} HTTP/1.1\r\nHost: a\r\n${more}\r\n`;
@@ -77,13 +74,7 @@ t.test('an upgrade waits for the responses before it', async (t) => {
 t.test('headers are flushed only after the end of the request, because of CVE-2026-123864', async (t) => {
   const flushes = t.captureFn(ServerResponse.prototype.flushHeaders);
   t.intercept(ServerResponse.prototype, 'flushHeaders', { value: flushes });
-  const listener = await listen({
-    host: '127.0.0.1',
-    port: 0,
-    tls: { ...pair, clientCa: authority.cert },
-    onExchange: (exchange) => exchange.stream(200, {}).write('an event'),
-    logger: createLogger('test', 'silent'),
-  });
+  const listener = await listenAnywhere((exchange) => exchange.stream(200, {}).write('an event'));
   t.teardown(() => listener.close(0));
   const flushesFor = async (rest: string): Promise<number> => {
     const before = flushes.calls.length;
@@ -100,15 +91,9 @@ t.test('headers are flushed only after the end of the request, because of CVE-20
 });
 
 t.test('a body of several TLS records is read while the previous answer drains', async (t) => {
-  const listener = await listen({
-    host: '127.0.0.1',
-    port: 0,
-    tls: { ...pair, clientCa: authority.cert },
-    async onExchange(exchange) {
-      if (exchange.method === 'GET') exchange.respond(200, {}, 'x'.repeat(1 << 20));
-      else exchange.respond(201, {}, `read ${(await exchange.readBody(1 << 20).catch(() => '')).length}`);
-    },
-    logger: createLogger('test', 'silent'),
+  const listener = await listenAnywhere(async (exchange) => {
+    if (exchange.method === 'GET') exchange.respond(200, {}, 'x'.repeat(1 << 20));
+    else exchange.respond(201, {}, `read ${(await exchange.readBody(1 << 20).catch(() => '')).length}`);
   });
   t.teardown(() => listener.close(0));
   const socket = connectSecurely({ port: listener.address.port, host: '127.0.0.1', ca: authority.cert });

@@ -10,8 +10,8 @@ import { eventually } from '../../lib/testing/eventually.ts';
 import { unauthenticatedConnections } from '../../transport/connection-limits.ts';
 import { dialTls } from '../../transport/dial.ts';
 import { tunnelAlpn } from '../../transport/tunnel/tunnel.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { bindRole } from '../testing/set-up.ts';
 
 let lastAccepted: Socket;
 const divert = (_: string, socket: Socket): boolean => {
@@ -20,8 +20,7 @@ const divert = (_: string, socket: Socket): boolean => {
 };
 const directory = t.testdir({ policy: 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]' });
 const audit = { policyFile: `${directory}/policy`, logPath: `${directory}/audit.log` };
-const server = await startTestingServer({ settings: { divert, audit } });
-t.teardown(server.stop);
+const { server, http: admin } = await serveApi(t, { settings: { divert, audit } });
 const target = { host: '127.0.0.1', port: Number(new URL(server.api.url).port), ca: server.ca };
 
 /** Sends the text on a new connection, and returns whether that is limited once the server has replied. */
@@ -58,13 +57,7 @@ await t.test('a long request without credentials leaves a short audit record', a
 await t.test('an anonymous watch has no deadline if it is allowed', async (t) => {
   const watch = get('/api/v1/namespaces?watch=1');
   t.ok(await isLimitedAfter(watch));
-  const admin = new TestingHttp(server);
-  t.teardown(() => admin.close());
-  await admin.post('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
-    metadata: { name: 'anonymous' },
-    roleRef: { kind: 'ClusterRole', name: 'cluster-admin' },
-    subjects: [{ kind: 'User', name: 'system:anonymous' }],
-  });
+  await bindRole(admin, 'cluster-admin', 'system:anonymous');
   await eventually('the watch is allowed', async () => !(await isLimitedAfter(watch)));
 });
 

@@ -1,18 +1,18 @@
+import { once } from 'node:events';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { constants, inflateSync } from 'node:zlib';
 import t from 'tap';
 import { WebSocket } from 'ws';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { listenDuring } from '../testing/backends.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { bindRole, kubeletAt } from '../testing/set-up.ts';
 
-/** A kubelet that says what it was asked, and echoes what comes through an upgraded connection. */
-const server = await startTestingServer();
-const http = new TestingHttp(server);
+const { server, http } = await serveApi(t);
 const serving = server.kubeletCertificate('n1', '127.0.0.1');
 const served = new WeakSet();
+/** A kubelet that says what it was asked, and echoes what comes through an upgraded connection. */
 const kubelet = createServer(
   { ...serving, ca: server.ca, requestCert: true, rejectUnauthorized: true },
   (request, response) => {
@@ -95,24 +95,12 @@ kubelet.on('upgrade', (request, socket) => {
   );
   socket.pipe(socket);
 });
-await new Promise<void>((resolve) => kubelet.listen(0, '127.0.0.1', resolve));
-t.teardown(async () => {
-  kubelet.closeAllConnections();
-  kubelet.close();
-  await http.close();
-  await server.stop();
-});
+const kubeletPort = await listenDuring(t, kubelet);
 
 const pods = '/api/v1/namespaces/default/pods';
 t.before(async () => {
   await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
-  await http.post('/api/v1/nodes', { metadata: { name: 'n1' } });
-  await http.patch('/api/v1/nodes/n1/status', 'merge-patch+json', {
-    status: {
-      addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
-      daemonEndpoints: { kubeletEndpoint: { Port: (kubelet.address() as AddressInfo).port } },
-    },
-  });
+  await http.post('/api/v1/nodes', { metadata: { name: 'n1' }, status: kubeletAt('127.0.0.1', kubeletPort) });
   const spec = {
     nodeName: 'n1',
     containers: [
@@ -256,11 +244,7 @@ t.test('logs and watches come as messages; the token of a browser comes as a sub
   t.equal(Buffer.from(String(coded[0]), 'base64').toString(), 'GET /containerLogs/default/p/two');
 
   const request = { spec: { audiences: [] } };
-  await http.post('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
-    metadata: { name: 'browser' },
-    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' },
-    subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: 'default' }],
-  });
+  await bindRole(http, 'view', { kind: 'ServiceAccount', name: 'default', namespace: 'default' });
   const issued = await http.post('/api/v1/namespaces/default/serviceaccounts/default/token', request);
   const token = Buffer.from(issued.body.status.token).toString('base64url');
   const watch = new WebSocket(
@@ -268,11 +252,8 @@ t.test('logs and watches come as messages; the token of a browser comes as a sub
     [`base64url.bearer.authorization.k8s.io.${token}`, 'any'],
     { ca: server.ca },
   );
-  const event = await new Promise<string>((resolve, reject) => {
-    watch.on('message', (message) => resolve(String(message)));
-    watch.on('error', reject);
-  });
-  t.match(JSON.parse(event), { type: 'ADDED', object: { metadata: { name: 'p' } } });
+  const [event] = await once(watch, 'message');
+  t.match(JSON.parse(String(event)), { type: 'ADDED', object: { metadata: { name: 'p' } } });
   t.equal(watch.protocol, 'any');
   watch.terminate();
 });
@@ -288,13 +269,7 @@ t.test('what cannot be connected is refused', async (t) => {
 });
 
 t.test('a kubelet that cannot be reached is named', async (t) => {
-  await http.post('/api/v1/nodes', { metadata: { name: 'gone' } });
-  await http.patch('/api/v1/nodes/gone/status', 'merge-patch+json', {
-    status: {
-      addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
-      daemonEndpoints: { kubeletEndpoint: { Port: 1 } },
-    },
-  });
+  await http.post('/api/v1/nodes', { metadata: { name: 'gone' }, status: kubeletAt('127.0.0.1', 1) });
   await http.post(pods, {
     metadata: { name: 'far' },
     spec: { nodeName: 'gone', containers: [{ name: 'c', image: 'i' }] },

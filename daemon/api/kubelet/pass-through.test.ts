@@ -2,9 +2,9 @@ import { EventEmitter } from 'node:events';
 import { createServer } from 'node:https';
 import t, { type Test } from 'tap';
 import { eventually } from '../../lib/testing/eventually.ts';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { requestText } from '../../transport/http/client.ts';
 import { liveAgent } from '../../transport/tls/live-agent.ts';
+import { listenDuring } from '../testing/backends.ts';
 import { newCa, servingCertificate } from '../testing/certificates.ts';
 import { dialSpdy } from './pass-through.ts';
 
@@ -21,8 +21,7 @@ async function afterOneRequest(t: Test, keepAlive: string) {
     if (used.has(socket)) socket.destroy();
     else socket.end('HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n');
   });
-  const port = await listenOnLoopback(server);
-  t.teardown(() => server.close().closeAllConnections());
+  const port = await listenDuring(t, server);
   const upstream = {
     protocol: 'https',
     host: '127.0.0.1',

@@ -7,10 +7,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
 import { request } from 'undici';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { dialTcp } from '../../transport/dial.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { listenDuring } from '../testing/backends.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { proxiedUrl, withProxiedLinks } from './proxied-links.ts';
 
 t.test('a URL of the server leads through the proxy, others stay', async (t) => {
@@ -64,16 +63,9 @@ t.test('a page shows itself through the proxy', async (t) => {
       response.writeHead(200, { ...headers, 'content-encoding': 'gzip' }).end(gzipSync(page));
     } else response.writeHead(200, headers).end(page);
   });
-  const port = await listenOnLoopback(web);
-  const server = await startTestingServer({
+  const port = await listenDuring(t, web);
+  const { server, http } = await serveApi(t, {
     settings: { dial: ({ port }, signal) => dialTcp({ host: '127.0.0.1', port }, signal) },
-  });
-  const http = new TestingHttp(server);
-  t.teardown(async () => {
-    web.closeAllConnections();
-    web.close();
-    await http.close();
-    await server.stop();
   });
 
   await http.post('/api/v1/nodes', {

@@ -13,14 +13,14 @@ import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { dialTcp } from '../../transport/dial.ts';
 import { SpdyConnection } from '../../transport/spdy/connection.ts';
 import { newCa, servingCertificate } from '../testing/certificates.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { kubeletAt } from '../testing/set-up.ts';
 
 const authority = newCa('cluster');
 const removed = new Set();
 /** The addresses that the server has dialled. Every connection goes to loopback. */
 const dialled: string[] = [];
-const server = await startTestingServer({
+const { server, http } = await serveApi(t, {
   authority,
   settings: {
     tls: {
@@ -35,9 +35,7 @@ const server = await startTestingServer({
     },
   },
 });
-const http = new TestingHttp(server);
 const apiPort = Number(new URL(server.api.url).port);
-t.teardown(() => http.close().then(server.stop));
 
 const portOf = (listener): Promise<number> => listenOnLoopback(listener.unref());
 
@@ -59,12 +57,9 @@ const reply = (code: number, headers = '', body = ''): string =>
   `HTTP/1.1 ${code} X\r\nConnection: close\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
 
 const inDefault = '/api/v1/namespaces/default';
-const setStatus = (path: string, status: object) => http.patch(`${path}/status`, 'merge-patch+json', { status });
-const place = (name: string, address: string, Port = kubeletPort, type = 'InternalIP') =>
-  setStatus(`/api/v1/nodes/${name}`, {
-    addresses: [{ type, address }],
-    daemonEndpoints: { kubeletEndpoint: { Port } },
-  });
+const setStatus = (path: string, status: object) => http.merge(`${path}/status`, { status });
+const place = (name: string, address: string, port = kubeletPort, type = 'InternalIP') =>
+  setStatus(`/api/v1/nodes/${name}`, kubeletAt(address, port, type));
 
 await http.post(`${inDefault}/serviceaccounts`, { metadata: { name: 'default' } });
 for (const name of ['liar', 'honest', 'server']) {

@@ -1,8 +1,8 @@
 import t from 'tap';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { resourceRows } from '../resources/table.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import type { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { Contention, longestTurnMs } from './contention.ts';
 
 /** A store whose writes take a moment, as those to a disk do. */
@@ -17,17 +17,13 @@ class SlowStore extends MemoryStore {
 }
 
 const store = new SlowStore();
-const servers = await Promise.all([startTestingServer({ store }), startTestingServer({ store })]);
-const clients = servers.map((server) => new TestingHttp(server, server.admin, { http2: true }));
-t.teardown(async () => {
-  await Promise.all(clients.map((client) => client.close()));
-  await Promise.all(servers.map((server) => server.stop()));
-});
+const servers = await Promise.all([serveApi(t, { store }), serveApi(t, { store })]);
+const clients = servers.map(({ server, connect }) => connect(server.admin, { http2: true }));
 const path = '/api/v1/namespaces/default/configmaps';
 
 function patchAtOnce(name: string, count: number, through: readonly TestingHttp[]) {
   return Array.from({ length: count }, (_, index) =>
-    through[index % through.length]!.patch(`${path}/${name}`, 'merge-patch+json', { data: { [`key-${index}`]: '' } }),
+    through[index % through.length]!.merge(`${path}/${name}`, { data: { [`key-${index}`]: '' } }),
   );
 }
 

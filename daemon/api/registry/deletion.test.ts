@@ -3,7 +3,7 @@ import { pod } from '../../apimachinery/testing/objects.ts';
 import { pods, serviceaccounts } from '../../apimachinery/types/resources.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { overlayStore } from '../../store/overlay-store.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
 t.test('a deletion that is overtaken between mark and removal spares the next pod of that name', async (t) => {
   const memory = new MemoryStore();
@@ -14,9 +14,7 @@ t.test('a deletion that is overtaken between mark and removal spares the next po
       return memory.txn(request);
     },
   });
-  const server = await startTestingServer({ store });
-  t.teardown(() => server.stop());
-  const client = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+  const { client } = await serveApi(t, { store });
   const key = { namespace: 'default', name: 'db-0' };
   await client.create(serviceaccounts, { metadata: { namespace: 'default', name: 'default' } });
   const { uid } = (await client.create(pods, pod('db-0'))).metadata;

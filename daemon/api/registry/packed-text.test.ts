@@ -1,12 +1,14 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t from 'tap';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import { configmaps, secrets } from '../../apimachinery/types/resources.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { customRows } from '../customresources/custom-descriptor.ts';
 import { resourceRows } from '../resources/table.ts';
 import { serveApi } from '../testing/serve-api.ts';
+import { crds } from '../testing/set-up.ts';
 import { selectionOf, selects } from './selection.ts';
 import { encodeForStore, StoredObject } from './stored-object.ts';
 import { dropUnpacked } from './unpacked-texts.ts';
@@ -17,19 +19,10 @@ const stored = (row, object: object) => StoredObject.fromStore(row, 'a/b', 7, en
 
 function crd(group: string, spec: object = {}) {
   const properties = { text: { type: 'string' }, size: { type: 'integer' }, color: { type: 'string' }, ...spec };
-  const version = {
-    served: true,
-    schema: { openAPIV3Schema: { type: 'object', properties: { spec: { type: 'object', properties } } } },
-    selectableFields: [{ jsonPath: '.spec.color' }],
-  };
-  const versions = [
-    { ...version, name: 'v1', storage: true },
-    { ...version, name: 'v2', storage: false },
-  ];
-  return {
-    metadata: { name: `reports.${group}` },
-    spec: { group, scope: 'Namespaced', names: { plural: 'reports', kind: 'Report' }, versions },
-  };
+  const schema = { type: 'object', properties: { spec: { type: 'object', properties } } };
+  const selectableFields = [{ jsonPath: '.spec.color' }];
+  const versions = ['v1', 'v2'].map((name) => crdVersion(name, schema, { selectableFields }));
+  return customDefinition('Report', { group, versions });
 }
 
 t.test('only large objects that no component holds decoded count for less', async (t) => {
@@ -69,12 +62,8 @@ t.test('packed objects stay outside the heap, however they are read', async (t) 
 
 t.test('clients get what they wrote, also from a server that has only read it from the store', async (t) => {
   const store = new MemoryStore();
-  const serve = async () => {
-    const { server, http } = await serveApi(t, { store, logLevel: 'silent' });
-    return { http, client: server.api.clientFor({ name: 'admin', groups: ['system:masters'] }) };
-  };
+  const serve = () => serveApi(t, { store, logLevel: 'silent' });
   const [writer, reader] = [await serve(), await serve()];
-  const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
   const reports = (version: string) => `/apis/scan.test/${version}/namespaces/default/reports`;
   await writer.http.post(crds, crd('scan.test'));
   for (const { http } of [writer, reader])
@@ -118,7 +107,7 @@ t.test('clients get what they wrote, also from a server that has only read it fr
   t.ok(Number(object.metadata.resourceVersion) > Number(map.metadata.resourceVersion));
 
   const { spec } = crd('scan.test', { added: { type: 'string', default: 'later' } });
-  await writer.http.patch(`${crds}/reports.scan.test`, 'merge-patch+json', { spec });
+  await writer.http.merge(`${crds}/reports.scan.test`, { spec });
   await eventually(
     'a new default',
     async () => (await reader.http.get(`${reports('v1')}/a`)).body.spec?.added === 'later',

@@ -6,11 +6,9 @@ import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import { pods, serviceaccounts } from '../../apimachinery/types/resources.ts';
 import { resourceRows } from '../resources/table.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 
-const server = await startTestingServer();
-t.teardown(() => server.stop());
-const client = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
+const { server, client } = await serveApi(t);
 const key = { namespace: 'default', name: 'a' };
 await client.create(serviceaccounts, { metadata: { namespace: 'default', name: 'default' } });
 

@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { MemoryStore } from '../../store/memory-store.ts';
 import { memoryBudget } from '../memory-budget.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { parseMaxStoredBytes } from './storage-limit.ts';
 
 const path = '/api/v1/namespaces/default/configmaps';
@@ -11,11 +10,8 @@ const path = '/api/v1/namespaces/default/configmaps';
 const noise = (bytes: number) => randomBytes(bytes / 2).toString('hex');
 const configMap = (name: string, bytes = 0) => ({ metadata: { name }, data: { a: noise(bytes) } });
 
-async function serve(store: MemoryStore, maxStoredBytes: string) {
-  const server = await startTestingServer({ store, logLevel: 'silent', settings: { maxStoredBytes } });
-  const http = new TestingHttp(server);
-  return { http, api: server.api, stop: () => http.close().then(server.stop) };
-}
+const serve = (t: Test, store: MemoryStore, maxStoredBytes: string) =>
+  serveApi(t, { store, logLevel: 'silent', settings: { maxStoredBytes } });
 
 t.test('--max-stored-bytes is a quantity', async (t) => {
   t.equal(parseMaxStoredBytes(''), memoryBudget.stored);
@@ -25,8 +21,7 @@ t.test('--max-stored-bytes is a quantity', async (t) => {
 });
 
 t.test('past the limit creates are refused, and what keeps the cluster going is not', async (t) => {
-  const { http, stop } = await serve(new MemoryStore(), '2Mi');
-  t.teardown(stop);
+  const { http } = await serve(t, new MemoryStore(), '2Mi');
   const burst = await Promise.all(Array.from({ length: 40 }, (_, i) => http.post(path, configMap(`big-${i}`, 8e5))));
   const created = burst.filter(({ code }) => code === 201).map(({ body }) => body.metadata.name);
   t.ok(created.length > 5 && created.length <= 20, `writes in flight count: ${created.length} fit`);
@@ -46,7 +41,7 @@ t.test('past the limit creates are refused, and what keeps the cluster going is 
   t.ok(small < 100, 'a small object counts as more than its text');
 
   const one = `${path}/${created[0]}`;
-  const patch = async (body: object) => (await http.patch(one, 'merge-patch+json', body)).code;
+  const patch = async (body: object) => (await http.merge(one, body)).code;
   t.equal((await http.post(path, configMap(created[0]))).code, 409);
   t.equal(await patch({ data: { b: noise(8e4) } }), 403);
   t.equal(await patch({ metadata: { labels: { a: 'b' }, finalizers: ['example.com/a'] } }), 200);
@@ -65,11 +60,10 @@ t.test('past the limit creates are refused, and what keeps the cluster going is 
 
 t.test('a server starts far above its limit, and the reserve has an end', async (t) => {
   const store = new MemoryStore();
-  const roomy = await serve(store, '');
+  const roomy = await serve(t, store, '');
   for (let i = 0; i < 80; i++) await roomy.http.post(path, configMap(`big-${i}`, 1e6));
   await roomy.stop();
-  const { http, stop } = await serve(store, '1Mi');
-  t.teardown(stop);
+  const { http } = await serve(t, store, '1Mi');
   t.match((await http.post(path, configMap('a'))).body.message, /configmaps take the most/);
   let fitted = 0;
   while ((await http.post('/api/v1/namespaces/kube-system/configmaps', configMap(`c-${fitted}`, 1e4))).code === 201)
@@ -80,9 +74,8 @@ t.test('a server starts far above its limit, and the reserve has an end', async 
 });
 
 t.test('the status warns from 80%, and is unhealthy while creates are refused', async (t) => {
-  const { http, api, stop } = await serve(new MemoryStore(), '2Mi');
-  t.teardown(stop);
-  const status = () => api.components().find(({ name }) => name === 'storage-limit')!;
+  const { http, server } = await serve(t, new MemoryStore(), '2Mi');
+  const status = () => server.api.components().find(({ name }) => name === 'storage-limit')!;
   const metric = async (name: string) =>
     Number(new RegExp(`^${name} (.*)`, 'm').exec((await http.get('/metrics')).text)![1]);
   let count = 0;

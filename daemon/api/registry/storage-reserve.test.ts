@@ -69,10 +69,7 @@ for (const [name, write] of Object.entries(neighbours)) {
     const [first] = (await http.get(`${core('pods')}?labelSelector=owner=web`)).body.items;
     const path = `${core('pods')}/${first.metadata.name}`;
     t.equal((await http.post(`${path}/binding`, { metadata: first.metadata, target: { name: 'n' } })).code, 201);
-    t.equal(
-      (await http.patch(`${path}/status`, 'merge-patch+json', { status: { message: 'x'.repeat(2000) } })).code,
-      200,
-    );
+    t.equal((await http.merge(`${path}/status`, { status: { message: 'x'.repeat(2000) } })).code, 200);
     const slices = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
     t.ok(await create(slices, { addressType: 'IPv4' }, { ownerReferences: ownedBy('Service', 'web') }));
     t.ok(await create('/api/v1/nodes', {}, {}));
@@ -89,7 +86,7 @@ await t.test('growth by small updates ends before the reserve does', async (t) =
   let updates = 0;
   const grow = async () => {
     const patch = { metadata: { annotations: { [`a${updates}`]: 'x'.repeat(3900) } } };
-    return (await http.patch(`${core('podtemplates')}/t-${updates % 30}`, 'merge-patch+json', patch)).code;
+    return (await http.merge(`${core('podtemplates')}/t-${updates % 30}`, patch)).code;
   };
   while ((await grow()) === 200) updates++;
   t.equal(await grow(), 403);

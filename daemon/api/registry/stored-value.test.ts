@@ -48,7 +48,7 @@ t.test('what kube-apiserver has stored is served, and can be changed', async (t)
   const box = '/apis/example.com/v1/namespaces/default/boxes/a';
   const table = await http.get(box, { accept: 'application/json;as=Table;g=meta.k8s.io;v=v1' });
   t.same(table.body.rows[0].cells, ['a', 7], 'a definition in the version that it is stored in');
-  t.equal((await http.patch(box, 'merge-patch+json', { size: 8 })).body.size, 8);
+  t.equal((await http.merge(box, { size: 8 })).body.size, 8);
   t.match(recentLines.last(10).join(), /secrets\/default\/a.*cannot be decoded/);
   t.equal((await http.delete('/api/v1/namespaces/default/secrets/a')).code, 200, 'what is damaged can be deleted');
 });

@@ -33,8 +33,6 @@ t.test('a pod that was stored with its zero values can still be labelled', async
   await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
   const { body } = await http.post('/api/v1/namespaces/default/pods?dryRun=All', { metadata: { name: 'a' }, spec });
   await store('pods', { ...body, spec: { ...body.spec, hostNetwork: false } });
-  const labelled = await http.patch('/api/v1/namespaces/default/pods/a', 'merge-patch+json', {
-    metadata: { labels: { a: 'b' } },
-  });
+  const labelled = await http.merge('/api/v1/namespaces/default/pods/a', { metadata: { labels: { a: 'b' } } });
   t.match(labelled, { code: 200, body: { metadata: { generation: 1 } } });
 });

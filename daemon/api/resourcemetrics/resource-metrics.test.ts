@@ -2,9 +2,9 @@ import { createServer } from 'node:https';
 import { pino } from 'pino';
 import t from 'tap';
 import { podMetricsResource } from '../../controllers/autoscaling/pod-metrics.ts';
-import { listenOnLoopback } from '../../lib/testing/listen.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { listenDuring } from '../testing/backends.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { kubeletAt } from '../testing/set-up.ts';
 import { NodeUsage, type StatsSummary } from './usage.ts';
 
 const use = (millicores: number | undefined, mebibytes: number) => ({
@@ -65,26 +65,13 @@ t.test('a new pod does not shorten the window of the other pods on its node', as
 });
 
 t.test('metrics.k8s.io is served from what kubelets measure', async (t) => {
-  const server = await startTestingServer();
-  const http = new TestingHttp(server);
+  const { server, http } = await serveApi(t);
   const kubelet = createServer(server.kubeletCertificate('n1', '127.0.0.1'), (_, response) =>
     response.end(JSON.stringify(summary(250))),
   );
-  const port = await listenOnLoopback(kubelet);
-  t.teardown(async () => {
-    kubelet.closeAllConnections();
-    kubelet.close();
-    await http.close();
-    await server.stop();
-  });
+  const status = kubeletAt('127.0.0.1', await listenDuring(t, kubelet));
   await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
-  await http.post('/api/v1/nodes', { metadata: { name: 'n1', labels: { zone: 'a' } } });
-  await http.patch('/api/v1/nodes/n1/status', 'merge-patch+json', {
-    status: {
-      addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
-      daemonEndpoints: { kubeletEndpoint: { Port: port } },
-    },
-  });
+  await http.post('/api/v1/nodes', { metadata: { name: 'n1', labels: { zone: 'a' } }, status });
   for (const name of ['web', 'new']) {
     const spec = { nodeName: 'n1', containers: [{ name: 'main', image: 'i' }] };
     await http.post('/api/v1/namespaces/default/pods', { metadata: { name, labels: { app: name } }, spec });

@@ -1,15 +1,11 @@
 import t from 'tap';
 import { request } from 'undici';
+import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import { eventually, lastAnswer } from '../../lib/testing/eventually.ts';
-import { TestingHttp } from '../testing/http.ts';
-import { startTestingServer } from '../testing/server.ts';
+import { serveApi } from '../testing/serve-api.ts';
+import { crds } from '../testing/set-up.ts';
 
-const server = await startTestingServer();
-const http = new TestingHttp(server);
-t.teardown(async () => {
-  await http.agent.destroy();
-  await server.stop();
-});
+const { server, http } = await serveApi(t);
 
 const admission = '/apis/admissionregistration.k8s.io/v1';
 const flowControl = '/apis/flowcontrol.apiserver.k8s.io/v1';
@@ -22,18 +18,10 @@ function objectsNamed(name) {
   const rules = [{ apiGroups: [group], apiVersions: ['*'], resources: ['*'], operations: ['CREATE'] }];
   const clientConfig = { service: { namespace: 'default', name } };
   const hook = { name: group, rules, clientConfig, sideEffects: 'None', admissionReviewVersions: ['v1'] };
-  const schema = { openAPIV3Schema: { type: 'object' } };
+  const versions = [crdVersion('v1', { type: 'object' }, { deprecated: true })];
   const subjects = [{ kind: 'User', user: { name } }];
   return Object.entries({
-    '/apis/apiextensions.k8s.io/v1/customresourcedefinitions': {
-      metadata: { name: `widgets.${group}` },
-      spec: {
-        group,
-        scope: 'Cluster',
-        names: { kind: 'Widget', plural: 'widgets' },
-        versions: [{ name: 'v1', served: true, storage: true, deprecated: true, schema }],
-      },
-    },
+    [crds]: customDefinition('Widget', { group, scope: 'Cluster', versions }),
     [`${admission}/mutatingwebhookconfigurations`]: { metadata, webhooks: [{ ...hook, failurePolicy: 'Ignore' }] },
     [`${admission}/validatingwebhookconfigurations`]: { metadata, webhooks: [{ ...hook, name: `v.${group}` }] },
     [`${admission}/validatingadmissionpolicies`]: {
@@ -61,7 +49,7 @@ function objectsNamed(name) {
 const widget = (name) => ({ apiVersion: `${name}.example.com/v1`, kind: 'Widget', metadata: { name: 'one' } });
 
 async function createAndUse(t, name) {
-  const [[crds, crd], ...others] = objectsNamed(name);
+  const [[, crd], ...others] = objectsNamed(name);
   await http.post(crds, crd);
   await eventually('a widget', async () => (await http.post(widgetsOf(name), widget(name))).code === 201);
   const watch = await request(`${server.api.url}${widgetsOf(name)}?watch=1`, { dispatcher: http.agent });

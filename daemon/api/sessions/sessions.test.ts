@@ -3,18 +3,21 @@ import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createServer, request as httpsRequest } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { exportJWK, SignJWT } from 'jose';
 import t from 'tap';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { SubjectAccessReview } from '../../apimachinery/types/authorization-v1.ts';
+import { writeKubeconfig } from '../../client/kubeconfig.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { SpdyConnection } from '../../transport/spdy/connection.ts';
 import { createCa, issue } from '../../transport/tls/certificate.ts';
+import { listenDuring } from '../testing/backends.ts';
 import { TestingHttp } from '../testing/http.ts';
+import { serveApi } from '../testing/serve-api.ts';
 import { startTestingServer, type TestingServer } from '../testing/server.ts';
+import { apiService, grantRole, kubeletAt } from '../testing/set-up.ts';
 
 const authority = await createCa('sessions-ca', new Date());
 const issued = (commonName: string, more: object) =>
@@ -27,9 +30,8 @@ const backend = createServer(
     names: ['127.0.0.1', 'extension.default.svc'],
     usages: ['server'],
   }),
-).listen(0, '127.0.0.1');
-await once(backend, 'listening');
-const { port } = backend.address() as AddressInfo;
+);
+const port = await listenDuring(t, backend);
 const backendUrl = `https://127.0.0.1:${port}`;
 const issuerKeys = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
 const upgraded = new Set<Duplex>();
@@ -77,7 +79,6 @@ const clients = [admin, otherAdmin];
 t.teardown(async () => {
   await Promise.all(clients.map((client) => client.close()));
   for (const socket of upgraded) socket.destroy();
-  backend.close().closeAllConnections();
   await Promise.all([server.stop(), otherServer.stop()]);
 });
 
@@ -85,23 +86,15 @@ const core = '/api/v1/namespaces/default';
 const rbac = '/apis/rbac.authorization.k8s.io/v1';
 const everything = [{ apiGroups: ['*'], resources: ['*'], verbs: ['*'] }];
 
-async function create(path: string, name: string, fields: object = {}, through = admin) {
-  const { code, text, body } = await through.post(path, { metadata: { name }, ...fields });
-  if (code !== 201) throw new Error(text);
-  return body;
-}
+const create = (path: string, name: string, fields: object = {}) =>
+  admin.create(path, { metadata: { name }, ...fields });
 
 const createPod = (name: string, spec: object = {}) =>
   create(`${core}/pods`, name, { spec: { nodeName: 'n1', containers: [{ name: 'c', image: 'i' }], ...spec } });
 
 /** Gives the user a ClusterRole of its own name, in the namespace `default` or everywhere. */
-async function grant(user: string, { rules = everything as object[], isClusterWide = false, through = admin } = {}) {
-  const name = user.split(':').at(-1)!;
-  await create(`${rbac}/clusterroles`, name, { rules }, through);
-  const bindings = isClusterWide ? `${rbac}/clusterrolebindings` : `${rbac}/namespaces/default/rolebindings`;
-  const binding = { roleRef: { kind: 'ClusterRole', name }, subjects: [{ kind: 'User', name: user }] };
-  await create(bindings, name, binding, through);
-  return `${bindings}/${name}`;
+function grant(user: string, { rules = everything, isClusterWide = false, through = admin } = {}) {
+  return grantRole(through, user.split(':').at(-1)!, rules, user, isClusterWide ? undefined : 'default');
 }
 
 async function tokenOf(name: string, bind?: () => Promise<object>): Promise<Record<string, string>> {
@@ -165,13 +158,7 @@ const watch = (caller: Caller, query = '') => stream(`${core}/pods?watch=1${quer
 const user = async (name: string, more: object = {}): Promise<Caller> => ({ pair: await issued(name, more) });
 
 await create(`${core}/serviceaccounts`, 'default');
-await create('/api/v1/nodes', 'n1');
-await admin.patch('/api/v1/nodes/n1/status', 'merge-patch+json', {
-  status: {
-    addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
-    daemonEndpoints: { kubeletEndpoint: { Port: port } },
-  },
-});
+await create('/api/v1/nodes', 'n1', { status: kubeletAt('127.0.0.1', port) });
 await createPod('p');
 await grant('bystander');
 const bystander = await watch(await user('bystander'));
@@ -179,10 +166,7 @@ const bystander = await watch(await user('bystander'));
 await t.test('every kind of session ends with its binding, and says why', async (t) => {
   await create(`${core}/services`, 'extension', { spec: { type: 'ExternalName', externalName: 'localhost' } });
   const service = { namespace: 'default', name: 'extension', port };
-  const priorities = { groupPriorityMinimum: 1, versionPriority: 1 };
-  await create('/apis/apiregistration.k8s.io/v1/apiservices', 'v1.ext.example.com', {
-    spec: { group: 'ext.example.com', version: 'v1', service, insecureSkipTLSVerify: true, ...priorities },
-  });
+  await admin.create('/apis/apiregistration.k8s.io/v1/apiservices', apiService('ext.example.com', 'v1', service));
   await eventually('the aggregated API', async () => (await admin.get('/apis/ext.example.com/v1')).code === 200);
 
   const binding = await grant('jane', { isClusterWide: true });
@@ -237,7 +221,7 @@ await t.test('a session ends with each source of its right or its token', async 
     ...(await make()).metadata,
   });
   const [forbidden, unauthorized] = [/"ERROR".*"code":403/, /"ERROR".*expired or revoked.*"code":401/];
-  const patch = (path: string, body: object) => otherAdmin.patch(path, 'merge-patch+json', body);
+  const patch = (path: string, body: object) => otherAdmin.merge(path, body);
 
   const roleBinding = await grant('bound');
   await grant('narrowed');
@@ -322,7 +306,7 @@ await t.test('a Secret that is written right after the revocation stays secret',
   await create(`${core}/secrets`, 'db', { stringData: { password: 'old' } });
   const seen = await stream(`${core}/secrets?watch=1`, await user('quick'));
   await admin.delete(binding);
-  await admin.patch(`${core}/secrets/db`, 'merge-patch+json', { stringData: { password: 'replaced' } });
+  await admin.merge(`${core}/secrets/db`, { stringData: { password: 'replaced' } });
   const { text } = await ended(seen);
   t.match(text, btoa('old'));
   t.notMatch(text, btoa('replaced'));
@@ -343,15 +327,8 @@ await t.test('a session ends when its credential expires, and an informer gets n
 });
 
 await t.test('an outage of the authorization webhook ends no session that it has allowed', async (t) => {
-  const kubeconfig = {
-    clusters: [
-      { name: 'a', cluster: { server: `${backendUrl}/review`, 'certificate-authority-data': btoa(server.ca) } },
-    ],
-    users: [{ name: 'a', user: {} }],
-    contexts: [{ name: 'a', context: { cluster: 'a', user: 'a' } }],
-    'current-context': 'a',
-  };
-  const directory = t.testdir({ kubeconfig: JSON.stringify(kubeconfig) });
+  const kubeconfig = writeKubeconfig('hook', 'api', { server: `${backendUrl}/review`, ca: server.ca });
+  const directory = t.testdir({ kubeconfig });
   const settings = {
     ...{ timeout: '3s', authorizedTTL: '1ms', unauthorizedTTL: '1ms', failurePolicy: 'NoOpinion' },
     subjectAccessReviewVersion: 'v1',
@@ -370,9 +347,7 @@ await t.test('an outage of the authorization webhook ends no session that it has
       ],
     }),
   );
-  const of = await startTestingServer({ authority, settings: { access: { authorizationConfig } } });
-  const through = new TestingHttp(of);
-  t.teardown(() => through.close().then(() => of.stop()));
+  const { server: of, http: through } = await serveApi(t, { authority, settings: { access: { authorizationConfig } } });
   const binding = await grant('by-role', { through });
   const [byRole, refused, allowed] = await Promise.all(
     ['by-role', 'hooked-briefly', 'hooked'].map(async (name) => watch({ ...(await user(name)), of })),
@@ -396,10 +371,7 @@ await t.test('an outage of the authorization webhook ends no session that it has
 await t.test("others' sessions have gone on, until the clock is set past their tokens", async (t) => {
   const seen = await watch({ headers: await tokenOf('hourly') });
   const { now } = Date;
-  t.teardown(() => {
-    Date.now = now;
-  });
-  Date.now = () => now() + 2 * 3600_000;
+  t.capture(Date, 'now', () => now() + 2 * 3600_000);
   t.match((await ended(seen)).text, /"ERROR".*"code":401/);
   t.equal(bystander.end, undefined);
 });

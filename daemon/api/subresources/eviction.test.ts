@@ -4,20 +4,19 @@ import { serveApi } from '../testing/serve-api.ts';
 const { http } = await serveApi(t);
 const pods = '/api/v1/namespaces/default/pods';
 const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
-const merge = 'merge-patch+json';
 
 t.before(async () => {
   await http.post('/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
   const metadata = { name: 'a', labels: { app: 'a' }, finalizers: ['example.com/stay'] };
   await http.post(pods, { metadata, spec: { containers: [{ name: 'c', image: 'i' }] } });
   const conditions = [{ type: 'Ready', status: 'True' }];
-  await http.patch(`${pods}/a/status`, merge, { status: { phase: 'Running', conditions } });
+  await http.merge(`${pods}/a/status`, { status: { phase: 'Running', conditions } });
   await http.post(budgets, { metadata: { name: 'b' }, spec: { selector: { matchLabels: { app: 'a' } } } });
 });
 
 const evict = (deleteOptions: object = {}) =>
   http.post(`${pods}/a/eviction`, { metadata: { name: 'a' }, deleteOptions });
-const budget = (status: object) => http.patch(`${budgets}/b/status`, merge, { status });
+const budget = (status: object) => http.merge(`${budgets}/b/status`, { status });
 
 t.test('a budget refuses, and says whether to wait', async (t) => {
   t.match((await evict()).body, {

@@ -1,16 +1,13 @@
 import t from 'tap';
+import { workload } from '../../apimachinery/testing/objects.ts';
 import { serveApi } from '../testing/serve-api.ts';
 
 const { http } = await serveApi(t);
 const path = '/apis/apps/v1/namespaces/default/deployments';
 
 t.test('scaling and annotating a deployment', async (t) => {
-  const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
-  const spec = { replicas: 1, selector: { matchLabels: { a: 'b' } }, template };
-  await http.post(`${path}?fieldManager=maker`, { metadata: { name: 'web' }, spec });
-  const scaled = await http.patch(`${path}/web/scale?fieldManager=scaler`, 'merge-patch+json', {
-    spec: { replicas: 3 },
-  });
+  await http.post(`${path}?fieldManager=maker`, workload('web', { replicas: 1 }));
+  const scaled = await http.merge(`${path}/web/scale?fieldManager=scaler`, { spec: { replicas: 3 } });
   t.match([scaled.code, scaled.body.spec], [200, { replicas: 3 }]);
   const { metadata } = (await http.get(`${path}/web`)).body;
   t.equal(metadata.generation, 2);
@@ -28,29 +25,21 @@ t.test('scaling and annotating a deployment', async (t) => {
     entries.find(({ manager }) => manager === 'maker'),
     { fieldsV1: { 'f:spec': { 'f:replicas': Object } } },
   );
-  const note = (metadata: object) => http.patch(`${path}/web`, 'merge-patch+json', { metadata });
+  const note = (metadata: object) => http.merge(`${path}/web`, { metadata });
   t.equal((await note({ annotations: { why: 'a test' } })).body.metadata.generation, 3);
   t.equal((await note({ labels: { x: 'y' } })).body.metadata.generation, 3, 'labels do not count');
 });
 
 t.test('replicas that no one owns have no owner after scaling, either', async (t) => {
-  const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
-  const spec = { selector: { matchLabels: { a: 'b' } }, template };
-  const free = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'free' }, spec };
+  const free = { apiVersion: 'apps/v1', kind: 'Deployment', ...workload('free', {}) };
   await http.patch(`${path}/free?fieldManager=maker`, 'apply-patch+yaml', free);
   const { managedFields } = (await http.get(`${path}/free`)).body.metadata;
-  await http.patch(`${path}/free/scale`, 'merge-patch+json', { spec: { replicas: 3 } });
+  await http.merge(`${path}/free/scale`, { spec: { replicas: 3 } });
   t.match((await http.get(`${path}/free`)).body, { spec: { replicas: 3 }, metadata: { managedFields } });
 });
 
 t.test('applying a scale: the replicas have one owner, whichever way they are reached', async (t) => {
-  const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
-  const deployment = {
-    apiVersion: 'apps/v1',
-    kind: 'Deployment',
-    metadata: { name: 'shop' },
-    spec: { replicas: 1, selector: { matchLabels: { a: 'b' } }, template },
-  };
+  const deployment = { apiVersion: 'apps/v1', kind: 'Deployment', ...workload('shop', { replicas: 1 }) };
   const apply = (query: string, body: object, at = `${path}/shop`) =>
     http.patch(`${at}?fieldManager=${query}`, 'apply-patch+yaml', body);
   const applyScale = (query: string, replicas: number) =>

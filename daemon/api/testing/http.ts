@@ -63,9 +63,17 @@ export class TestingHttp {
   delete = (path: string, body?: unknown) => this.send('DELETE', path, body);
   patch = (path: string, type: string, body: unknown) =>
     this.send('PATCH', path, body, { 'content-type': `application/${type}` });
+  merge = (path: string, body: unknown) => this.patch(path, 'merge-patch+json', body);
+
+  /** A step of a set-up: throws unless the object is created, and returns it. */
+  async create(path: string, object: object): Promise<Answer['body']> {
+    const { code, text, body } = await this.post(path, object);
+    if (code !== 201) throw new Error(`${path}: ${text}`);
+    return body;
+  }
 
   /** The frames of a watch as they come; stop reading to end it. */
-  async *watch(path: string): AsyncGenerator<{ type: string; object: Record<string, never> }> {
+  async *watch(path: string): AsyncGenerator<{ type: string; object: Answer['body'] }> {
     const response = await request(this.#url + path, { dispatcher: this.agent, method: 'GET' });
     let line: string[] = [];
     // A chunk may end within a character.
@@ -74,7 +82,7 @@ export class TestingHttp {
       const [end, ...next] = decoder.decode(chunk, { stream: true }).split('\n');
       line.push(end!);
       for (const begin of next) {
-        yield JSON.parse(line.join('')) as { type: string; object: Record<string, never> };
+        yield JSON.parse(line.join(''));
         line = [begin];
       }
     }

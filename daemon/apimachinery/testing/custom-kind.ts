@@ -1,5 +1,10 @@
 import type { KubernetesObject, Resource } from '../resource.ts';
-import type { CustomResourceDefinition } from '../types/apiextensions-v1.ts';
+import type {
+  CustomResourceDefinition,
+  CustomResourceDefinitionSpec,
+  CustomResourceDefinitionVersion,
+  JSONSchemaProps,
+} from '../types/apiextensions-v1.ts';
 
 type CustomObject = KubernetesObject & { spec?: { replicas?: number } };
 
@@ -15,24 +20,34 @@ export const customKind = (kind: string, subresources: readonly 'scale'[] = []):
   definition: '',
 });
 
+const anyFields = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+
+/** A served version of a CRD. Only `v1` is stored, unless `fields` say otherwise. */
+export const crdVersion = (
+  name: string,
+  openAPIV3Schema: JSONSchemaProps = anyFields,
+  fields: Partial<CustomResourceDefinitionVersion> = {},
+): CustomResourceDefinitionVersion => ({
+  name,
+  served: true,
+  storage: name === 'v1',
+  schema: { openAPIV3Schema },
+  ...fields,
+});
+
+/** The CRD of a namespaced kind of `example.com/v1` that takes any field, unless `fields` say otherwise. */
+export function customDefinition(
+  kind: string,
+  fields: Partial<CustomResourceDefinitionSpec> = {},
+): CustomResourceDefinition {
+  const names = { plural: `${kind.toLowerCase()}s`, kind };
+  const spec = { group: 'example.com', scope: 'Namespaced', names, versions: [crdVersion('v1')], ...fields };
+  return { metadata: { name: `${spec.names.plural}.${spec.group}` }, spec };
+}
+
 export function crdOf({ group, version, resource, kind, subresources }: Resource): CustomResourceDefinition {
-  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
   const scale = { specReplicasPath: '.spec.replicas', statusReplicasPath: '.status.replicas' };
-  return {
-    metadata: { name: `${resource}.${group}` },
-    spec: {
-      group,
-      scope: 'Namespaced',
-      names: { plural: resource, kind },
-      versions: [
-        {
-          name: version,
-          served: true,
-          storage: true,
-          schema,
-          subresources: subresources.includes('scale') ? { scale } : {},
-        },
-      ],
-    },
-  };
+  const fields = { storage: true, subresources: subresources.includes('scale') ? { scale } : {} };
+  const versions = [crdVersion(version, anyFields, fields)];
+  return customDefinition(kind, { group, names: { plural: resource, kind }, versions });
 }

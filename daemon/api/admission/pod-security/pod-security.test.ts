@@ -165,7 +165,7 @@ t.test('namespaces enforce and warn', async (t) => {
   const pods = '/api/v1/namespaces/safe/pods';
   t.equal((await http.post(pods, pod('early', plain, { namespace: undefined }))).code, 201);
 
-  const labelled = await http.patch('/api/v1/namespaces/safe', 'merge-patch+json', {
+  const labelled = await http.merge('/api/v1/namespaces/safe', {
     metadata: { labels: { [`${prefix}enforce`]: 'restricted' } },
   });
   t.same(labelled.headers['warning'], [
@@ -179,7 +179,7 @@ t.test('namespaces enforce and warn', async (t) => {
     `pods "late" is forbidden: violates PodSecurity "restricted:latest": ${restrictedText}`,
   );
   t.equal((await http.post(pods, pod('good', hardened, { namespace: undefined }))).code, 201);
-  const relabelled = await http.patch(`${pods}/early`, 'merge-patch+json', { metadata: { labels: { a: 'b' } } });
+  const relabelled = await http.merge(`${pods}/early`, { metadata: { labels: { a: 'b' } } });
   t.equal(relabelled.code, 200, 'what does not touch containers is let be');
 
   const template = { metadata: { labels: { a: 'b' } }, spec: plain };

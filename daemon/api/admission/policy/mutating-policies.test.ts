@@ -1,6 +1,7 @@
 import t from 'tap';
 import { pod } from '../../../apimachinery/testing/objects.ts';
 import { serveApi } from '../../testing/serve-api.ts';
+import { coreRules } from '../../testing/set-up.ts';
 
 const base = '/apis/admissionregistration.k8s.io/v1';
 const pods = '/api/v1/namespaces/default/pods';
@@ -12,9 +13,7 @@ t.test('MutatingAdmissionPolicy', async (t) => {
     const made = await http.post(`${base}/mutatingadmissionpolicies`, {
       metadata: { name },
       spec: {
-        matchConstraints: {
-          resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }],
-        },
+        matchConstraints: { resourceRules: coreRules(['pods']) },
         reinvocationPolicy: 'Never',
         mutations,
         ...extra,
@@ -26,19 +25,10 @@ t.test('MutatingAdmissionPolicy', async (t) => {
   const drop = (name: string) => http.delete(`${base}/mutatingadmissionpolicybindings/${name}`);
 
   await t.test('an apply configuration is merged', async (t) => {
-    await policy(
-      'sidecar',
-      [
-        {
-          patchType: 'ApplyConfiguration',
-          applyConfiguration: {
-            expression:
-              'Object{metadata: Object.metadata{labels: {"from": object.metadata.name}}, spec: Object.spec{initContainers: [Object.spec.initContainers{name: "side", image: variables.image, restartPolicy: "Always"}]}}',
-          },
-        },
-      ],
-      { variables: [{ name: 'image', expression: '"mesh:" + string(1 + 1)' }] },
-    );
+    const expression =
+      'Object{metadata: Object.metadata{labels: {"from": object.metadata.name}}, spec: Object.spec{initContainers: [Object.spec.initContainers{name: "side", image: variables.image, restartPolicy: "Always"}]}}';
+    const variables = [{ name: 'image', expression: '"mesh:" + string(1 + 1)' }];
+    await policy('sidecar', [{ patchType: 'ApplyConfiguration', applyConfiguration: { expression } }], { variables });
     const made = await http.post(pods, pod('a', { image: 'x' }));
     t.equal(made.code, 201, made.text);
     t.match(made.body, {
@@ -49,15 +39,9 @@ t.test('MutatingAdmissionPolicy', async (t) => {
   });
 
   await t.test('a JSON patch is applied; one that cannot be is refused', async (t) => {
-    await policy('patch', [
-      {
-        patchType: 'JSONPatch',
-        jsonPatch: {
-          expression:
-            '[JSONPatch{op: "add", path: "/metadata/labels", value: {"x": "y"}}, object.metadata.name == "c" ? JSONPatch{op: "remove", path: "/none"} : JSONPatch{op: "test", path: "/metadata/name", value: "b"}]',
-        },
-      },
-    ]);
+    const expression =
+      '[JSONPatch{op: "add", path: "/metadata/labels", value: {"x": "y"}}, object.metadata.name == "c" ? JSONPatch{op: "remove", path: "/none"} : JSONPatch{op: "test", path: "/metadata/name", value: "b"}]';
+    await policy('patch', [{ patchType: 'JSONPatch', jsonPatch: { expression } }]);
     t.equal((await http.post(pods, pod('b', { image: 'x' }))).body.metadata.labels.x, 'y');
     const other = await http.post(pods, pod('other', { image: 'x' }));
     t.same([other.code, other.body.metadata.labels], [201, undefined], 'a test that fails leaves the object alone');

@@ -1,24 +1,20 @@
 import t from 'tap';
+import { crdVersion, customDefinition } from '../../../apimachinery/testing/custom-kind.ts';
+import { validatingadmissionpolicies } from '../../../apimachinery/types/resources.ts';
 import { eventually } from '../../../lib/testing/eventually.ts';
 import { serveApi } from '../../testing/serve-api.ts';
+import { coreRules, crds } from '../../testing/set-up.ts';
 
 const base = '/apis/admissionregistration.k8s.io/v1';
 const collection = '/api/v1/namespaces/default/configmaps';
 const configMap = (name: string, data: Record<string, string>) => ({ metadata: { name }, data });
 
 t.test('ValidatingAdmissionPolicy', async (t) => {
-  const { server, http } = await serveApi(t);
+  const { http, client } = await serveApi(t);
   const policy = (name: string, spec: object) =>
     http.post(`${base}/validatingadmissionpolicies`, {
       metadata: { name },
-      spec: {
-        matchConstraints: {
-          resourceRules: [
-            { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'], resources: ['configmaps'] },
-          ],
-        },
-        ...spec,
-      },
+      spec: { matchConstraints: { resourceRules: coreRules(['configmaps'], ['CREATE', 'UPDATE']) }, ...spec },
     });
   const bind = (name: string, spec: object) =>
     http.post(`${base}/validatingadmissionpolicybindings`, {
@@ -31,24 +27,13 @@ t.test('ValidatingAdmissionPolicy', async (t) => {
   };
 
   await t.test('a failed validation denies, with variables and a computed message', async (t) => {
-    t.equal(
-      (
-        await policy('short', {
-          variables: [
-            { name: 'keys', expression: 'has(object.data) ? object.data.map(k, k) : []' },
-            { name: 'count', expression: 'size(variables.keys)' },
-          ],
-          validations: [
-            {
-              expression: 'variables.count <= 1',
-              messageExpression: "'too many keys: ' + string(variables.count)",
-              reason: 'Forbidden',
-            },
-          ],
-        })
-      ).code,
-      201,
-    );
+    const variables = [
+      { name: 'keys', expression: 'has(object.data) ? object.data.map(k, k) : []' },
+      { name: 'count', expression: 'size(variables.keys)' },
+    ];
+    const messageExpression = "'too many keys: ' + string(variables.count)";
+    const validations = [{ expression: 'variables.count <= 1', messageExpression, reason: 'Forbidden' }];
+    t.equal((await policy('short', { variables, validations })).code, 201);
     t.equal((await http.post(collection, configMap('unbound', { a: '1', b: '2' }))).code, 201, 'not bound yet');
     await bind('short', {});
     t.equal((await http.post(collection, configMap('one', { a: '1' }))).code, 201);
@@ -120,9 +105,6 @@ t.test('ValidatingAdmissionPolicy', async (t) => {
 
   await t.test('the status says what has been looked at', async (t) => {
     await policy('checked', { validations: [{ expression: 'object.nothing == 1' }] });
-    const { api } = server;
-    const client = api.clientFor({ name: 'admin', groups: ['system:masters'] });
-    const { validatingadmissionpolicies } = await import('../../../apimachinery/types/resources.ts');
     for await (const event of client.watch(validatingadmissionpolicies, { sendInitialEvents: true })) {
       if (event.type === 'ERROR') throw new Error(event.object.message);
       const { metadata, status } = event.object;
@@ -135,16 +117,8 @@ t.test('ValidatingAdmissionPolicy', async (t) => {
 
   await t.test('a policy on a CRD is checked against its schema', async (t) => {
     const spec = { type: 'object', properties: { replicas: { type: 'integer' } } };
-    const schema = { openAPIV3Schema: { type: 'object', properties: { spec } } };
-    await http.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-      metadata: { name: 'gadgets.example.com' },
-      spec: {
-        group: 'example.com',
-        scope: 'Cluster',
-        names: { kind: 'Gadget', plural: 'gadgets' },
-        versions: [{ name: 'v1', served: true, storage: true, schema }],
-      },
-    });
+    const versions = [crdVersion('v1', { type: 'object', properties: { spec } })];
+    await http.post(crds, customDefinition('Gadget', { scope: 'Cluster', versions }));
     await eventually('the CRD is served', async () => (await http.get('/apis/example.com/v1/gadgets')).code === 200);
     const rule = { apiGroups: ['example.com'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['gadgets'] };
     const expressions = [
