@@ -1,12 +1,12 @@
 import t from 'tap';
 import { encodeForStore, StoredObject } from '../registry/stored-object.ts';
-import { resourceRows } from '../resources/table.ts';
+import { rowOf } from '../validation/testing/rules.ts';
 import { ResourceCache } from '../watchcache/resource-cache.ts';
 import { controllerRoles } from './controller-roles.ts';
 import { RbacAuthorizer } from './rbac.ts';
 
 function cacheWith(resource: string, ...objects: object[]): ResourceCache {
-  const row = resourceRows.find(({ handle }) => handle.resource === resource)!;
+  const row = rowOf(resource);
   const cache = new ResourceCache(row);
   cache.load(
     objects.map((object) => new StoredObject(row, 'r', 1, encodeForStore(row, object))),

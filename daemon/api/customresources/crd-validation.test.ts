@@ -5,12 +5,13 @@ import { parse } from 'yaml';
 import { crdVersion, customDefinition } from '../../apimachinery/testing/custom-kind.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { FieldError } from '../resources/resource-descriptor.ts';
+import { clausesOf } from '../validation/testing/rules.ts';
 import { validateVersions } from './crd-validation.ts';
 
 const problemsOf = (definition: CustomResourceDefinition): string[] => {
   const errors: FieldError[] = [];
   validateVersions(definition, errors);
-  return errors.map(({ field, detail }) => `${field}: ${detail}`);
+  return clausesOf(errors);
 };
 
 function definition(schema: object, version: object = {}): CustomResourceDefinition {

@@ -1,5 +1,6 @@
 import t from 'tap';
 import type { Errors } from '../validation/field-error.ts';
+import { clausesOf } from '../validation/testing/rules.ts';
 import { validateEmbedded } from './embedded-resources.ts';
 import type { JsonSchema } from './json-schema.ts';
 import { validateListTypes, validateValue } from './schema-validation.ts';
@@ -56,7 +57,7 @@ t.test('values are judged as the original does', async (t) => {
     for (const check of [validateValue, validateEmbedded, validateListTypes]) {
       check(value, schema as JsonSchema, 'a', errors);
     }
-    const found = errors.map(({ field, detail }) => `${field}: ${detail}`);
+    const found = clausesOf(errors);
     t.same(found, problems, `${JSON.stringify(schema)} ${JSON.stringify(value)}`);
   }
 });

@@ -3,6 +3,7 @@ import t from 'tap';
 import { ApiError } from '../../apimachinery/api-error.ts';
 import { shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
+import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { Deployment } from '../../apimachinery/types/apps-v1.ts';
 import type { ConfigMap } from '../../apimachinery/types/core-v1.ts';
 import { configmaps, deployments } from '../../apimachinery/types/resources.ts';
@@ -15,42 +16,27 @@ import { resetFieldsOf } from './reset-fields.ts';
 const now = new Date('2026-01-01T00:00:00Z');
 const time = '2026-01-01T00:00:00Z';
 
-function apply(live: ConfigMap | undefined, manager: string, data: Record<string, string>, force = false): ConfigMap {
-  const config: ConfigMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'x' }, data };
-  return applyServerSide({
-    live,
-    config,
-    definition: configmaps.definition,
-    manager,
-    subresource: '',
-    apiVersion: 'v1',
-    reset: [],
-    force,
-    now,
-  });
+function applyTo<T extends KubernetesObject>(
+  handle: Resource<T>,
+  live: T | undefined,
+  manager: string,
+  fields: object,
+  force: boolean,
+  subresource = '',
+): T {
+  const { kind, definition } = handle;
+  const apiVersion = apiVersionOf(handle);
+  const config = { apiVersion, kind, metadata: { name: 'x' }, ...fields } as T;
+  const reset = resetFieldsOf({ handle }, subresource);
+  return applyServerSide({ live, config, definition, manager, subresource, apiVersion, reset, force, now });
 }
 
+const apply = (live: ConfigMap | undefined, manager: string, data: Record<string, string>, force = false) =>
+  applyTo(configmaps, live, manager, { data }, force);
+
 type Spec = Partial<Deployment['spec']>;
-function applySpec(
-  live: Deployment | undefined,
-  manager: string,
-  spec: Spec,
-  force = false,
-  subresource = '',
-): Deployment {
-  const config = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'x' }, spec } as Deployment;
-  return applyServerSide({
-    live,
-    config,
-    definition: deployments.definition,
-    manager,
-    subresource,
-    apiVersion: 'apps/v1',
-    reset: resetFieldsOf({ handle: deployments }, subresource),
-    force,
-    now,
-  });
-}
+const applySpec = (live: Deployment | undefined, manager: string, spec: Spec, force = false, subresource = '') =>
+  applyTo(deployments, live, manager, { spec }, force, subresource);
 
 const failure = (run: () => unknown): ApiError => {
   try {

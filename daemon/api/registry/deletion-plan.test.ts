@@ -1,11 +1,11 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import { resourceRows } from '../resources/table.ts';
+import { rowOf } from '../validation/testing/rules.ts';
 import type { DeleteRequest } from './deletion-plan.ts';
 import { planDeletion } from './deletion-plan.ts';
 
 function plan(resource: string, object: object, options: DeleteRequest = {}): unknown {
-  const row = resourceRows.find(({ handle }) => handle.resource === resource)!;
+  const row = rowOf(resource);
   const { metadata, ...rest } = object as KubernetesObject;
   return planDeletion(row, { metadata: { name: 'x', ...metadata }, ...rest } as KubernetesObject, options);
 }

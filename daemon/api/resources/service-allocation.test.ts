@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import type { Service, ServiceSpec } from '../../apimachinery/types/core-v1.ts';
 import { formatIp, parseIp } from '../../lib/ip.ts';
+import { clausesOf } from '../validation/testing/rules.ts';
 import { defaultService } from './defaults/service.ts';
 import { ServiceAllocator } from './service-allocation.ts';
 import { prepareServiceForCreate } from './service-strategy.ts';
@@ -16,7 +17,7 @@ function service(spec: ServiceSpec): Service {
 }
 
 function words(allocator: ServiceAllocator, object: Service): string[] {
-  return allocator.allocate(object).errors.map(({ field, detail }) => `${field}: ${detail}`);
+  return clausesOf(allocator.allocate(object).errors);
 }
 
 t.test('a cluster IP comes from the upper band, a chosen one from anywhere in the range', async (t) => {

@@ -2,25 +2,14 @@ import t from 'tap';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
+import { context as anyWrite, rowOf } from '../validation/testing/rules.ts';
 import { podQosClass } from './pod-qos.ts';
 import { podGracePeriod } from './pod-strategy.ts';
-import type { WriteContext } from './resource-descriptor.ts';
 import { resourceRows } from './table.ts';
 
 type Anything = KubernetesObject & { spec?: Record<string, unknown>; status?: Record<string, unknown> };
 
-const context: WriteContext = {
-  identity: { name: 'jane', uid: '7', groups: ['dev'], extra: { scopes: ['a'] } },
-  namespace: 'default',
-  subresource: '',
-  now: new Date('2026-01-01T00:00:00Z'),
-  dryRun: false,
-  warn: () => undefined,
-};
-const rowOf = (resource: string, group = '', version = 'v1') =>
-  resourceRows.find(
-    ({ handle }) => handle.resource === resource && handle.group === group && handle.version === version,
-  )!;
+const context = { ...anyWrite, identity: { name: 'jane', uid: '7', groups: ['dev'], extra: { scopes: ['a'] } } };
 
 t.test('the main path never writes status, the status path nothing else', async (t) => {
   for (const row of resourceRows.filter(({ handle }) => handle.subresources.includes('status'))) {
@@ -128,7 +117,7 @@ t.test('debug containers and resizes change no labels', async (t) => {
 
 t.test('what other kinds prepare', async (t) => {
   const job = { metadata: { name: 'j', uid: 'u' }, spec: { template: { spec: { containers: [] } } } } as Anything;
-  rowOf('jobs', 'batch').prepareForCreate!(job, context);
+  rowOf('jobs').prepareForCreate!(job, context);
   t.match(job.spec, {
     selector: { matchLabels: { 'batch.kubernetes.io/controller-uid': 'u' } },
     template: { metadata: { labels: { 'controller-uid': 'u', 'job-name': 'j', 'batch.kubernetes.io/job-name': 'j' } } },
@@ -138,10 +127,10 @@ t.test('what other kinds prepare', async (t) => {
   rowOf('namespaces').prepareForCreate!(namespace, context);
   t.match(namespace, { spec: { finalizers: ['kubernetes'] }, status: { phase: 'Active' } });
   const request = { metadata: { name: 'r' }, spec: { username: 'forged' } } as Anything;
-  rowOf('certificatesigningrequests', 'certificates.k8s.io').prepareForCreate!(request, context);
+  rowOf('certificatesigningrequests').prepareForCreate!(request, context);
   t.same(request.spec, { username: 'jane', uid: '7', groups: ['dev'], extra: { scopes: ['a'] } });
   const daemonSet = { metadata: { name: 'd' }, spec: { template: { a: 1 } } } as Anything;
-  const row = rowOf('daemonsets', 'apps');
+  const row = rowOf('daemonsets');
   row.prepareForCreate!(daemonSet, context);
   const next = copyJson({ ...daemonSet, spec: { template: { a: 2 } } }) as Anything;
   row.prepareForUpdate!(next, daemonSet, context);
@@ -195,7 +184,8 @@ t.test('two views of one stored object', async (t) => {
   });
   t.same(stored!.fromStored(core), event);
 
-  const autoscaler = rowOf('horizontalpodautoscalers', 'autoscaling').stored!;
+  const autoscaler = resourceRows.find(({ handle }) => handle.group === 'autoscaling' && handle.version === 'v1')!
+    .stored!;
   const target = { kind: 'Deployment', name: 'd' };
   const v1 = {
     apiVersion: 'autoscaling/v1',

@@ -3,19 +3,18 @@ import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { resourceRows } from '../resources/table.ts';
+import { rowOf } from '../validation/testing/rules.ts';
 import { bookmarkTable, toTable } from './table.ts';
 
 const now = new Date('2026-01-02T00:00:00Z');
 const created = '2026-01-01T00:00:00Z';
-const rowOf = (resource: string, group = '') =>
-  resourceRows.find(({ handle }) => handle.resource === resource && handle.group === group)!;
 
-function shown(resource: string, object: object, group = ''): Record<string, unknown> {
+function shown(resource: string, object: object): Record<string, unknown> {
   const whole = {
     ...object,
     metadata: { name: 'x', creationTimestamp: created, ...(object as KubernetesObject).metadata },
   };
-  const table = toTable(rowOf(resource, group), [whole], { now });
+  const table = toTable(rowOf(resource), [whole], { now });
   return Object.fromEntries(table.columnDefinitions!.map(({ name }, index) => [name, table.rows![0]!.cells[index]]));
 }
 
@@ -57,53 +56,24 @@ t.test('pods', async (t) => {
     Status: 'CrashLoopBackOff',
     Restarts: '3 (5m ago)',
   });
-  t.match(
-    podRow({
-      phase: 'Succeeded',
-      containerStatuses: [container({ terminated: { exitCode: 0, reason: 'Completed' } })],
-    }),
-    {
-      Status: 'Completed',
-      Ready: '0/1',
-    },
+  const completed = container({ terminated: { exitCode: 0, reason: 'Completed' } });
+  t.match(podRow({ phase: 'Succeeded', containerStatuses: [completed] }), { Status: 'Completed', Ready: '0/1' });
+  const killed = container({ terminated: { exitCode: 137 } });
+  t.match(podRow({ phase: 'Failed', containerStatuses: [killed] }), { Status: 'ExitCode:137' });
+
+  const initializing = (...initContainerStatuses: ContainerStatus[]) =>
+    podRow({ phase: 'Pending', initContainerStatuses }, { initContainers: [{ name: 'a' }, { name: 'b' }] });
+  t.match(initializing(container({ running: {} }, { name: 'a' })), { Status: 'Init:0/2' });
+  const done = container({ terminated: { exitCode: 0 } }, { name: 'a' });
+  const failed = container({ terminated: { exitCode: 1, reason: 'Error' } }, { name: 'b' });
+  t.match(initializing(done, failed), { Status: 'Init:Error' });
+
+  const sidecar = container({ running: {} }, { name: 'a', started: true, ready: true });
+  const withSidecar = podRow(
+    { phase: 'Running', initContainerStatuses: [sidecar], containerStatuses: [running] },
+    { initContainers: [{ name: 'a', restartPolicy: 'Always' }] },
   );
-  t.match(podRow({ phase: 'Failed', containerStatuses: [container({ terminated: { exitCode: 137 } })] }), {
-    Status: 'ExitCode:137',
-  });
-  const initContainers = [{ name: 'a' }, { name: 'b' }];
-  t.match(
-    podRow(
-      { phase: 'Pending', initContainerStatuses: [container({ running: {} }, { name: 'a' })] },
-      { initContainers },
-    ),
-    {
-      Status: 'Init:0/2',
-    },
-  );
-  t.match(
-    podRow(
-      {
-        phase: 'Pending',
-        initContainerStatuses: [
-          container({ terminated: { exitCode: 0 } }, { name: 'a' }),
-          container({ terminated: { exitCode: 1, reason: 'Error' } }, { name: 'b' }),
-        ],
-      },
-      { initContainers },
-    ),
-    { Status: 'Init:Error' },
-  );
-  t.match(
-    podRow(
-      {
-        phase: 'Running',
-        initContainerStatuses: [container({ running: {} }, { name: 'a', started: true, ready: true })],
-        containerStatuses: [running],
-      },
-      { initContainers: [{ name: 'a', restartPolicy: 'Always' }] },
-    ),
-    { Ready: '2/2', Status: 'Running' },
-  );
+  t.match(withSidecar, { Ready: '2/2', Status: 'Running' });
   t.match(podRow({ phase: 'Running', containerStatuses: [running] }, {}, { deletionTimestamp: created }), {
     Status: 'Terminating',
   });
@@ -135,29 +105,21 @@ t.test('services, nodes, jobs, deployments, events', async (t) => {
     { Status: 'Ready,SchedulingDisabled', Roles: 'control-plane', Version: 'v1.36.0', 'Internal-IP': '<none>' },
   );
   t.match(
-    shown(
-      'jobs',
-      {
-        spec: { completions: 3, template: { spec: { containers: [] } } },
-        status: { succeeded: 1, startTime: created },
-      },
-      'batch',
-    ),
+    shown('jobs', {
+      spec: { completions: 3, template: { spec: { containers: [] } } },
+      status: { succeeded: 1, startTime: created },
+    }),
     { Status: 'Running', Completions: '1/3', Duration: '24h' },
   );
   t.match(
-    shown(
-      'deployments',
-      {
-        spec: {
-          replicas: 3,
-          selector: { matchLabels: { a: 'b' } },
-          template: { spec: { containers: [{ name: 'c', image: 'i' }] } },
-        },
-        status: { readyReplicas: 2, updatedReplicas: 3, availableReplicas: 2 },
+    shown('deployments', {
+      spec: {
+        replicas: 3,
+        selector: { matchLabels: { a: 'b' } },
+        template: { spec: { containers: [{ name: 'c', image: 'i' }] } },
       },
-      'apps',
-    ),
+      status: { readyReplicas: 2, updatedReplicas: 3, availableReplicas: 2 },
+    }),
     { Ready: '2/3', 'Up-to-date': 3, Available: 2, Containers: 'c', Images: 'i', Selector: 'a=b' },
   );
   t.match(
@@ -196,7 +158,7 @@ t.test('what depends on the other objects of a list', async (t) => {
   });
   const classes = [marked('old', created), marked('new', '2026-01-01T12:00:00Z'), { metadata: { name: 'other' } }];
   const names = (isList: boolean) =>
-    toTable(rowOf('storageclasses', 'storage.k8s.io'), classes, { now, isList }).rows!.map(({ cells }) => cells[0]);
+    toTable(rowOf('storageclasses'), classes, { now, isList }).rows!.map(({ cells }) => cells[0]);
   t.same(names(true), ['old', 'new (default)', 'other']);
   t.same(names(false), ['old', 'new', 'other'], 'an object asked for by name stands alone');
   const flow = (name: string, matchingPrecedence: number) => ({
@@ -204,7 +166,7 @@ t.test('what depends on the other objects of a list', async (t) => {
     spec: { matchingPrecedence, priorityLevelConfiguration: { name: 'x' } },
   });
   const flows = [flow('c', 500), flow('b', 1), flow('a', 500)];
-  const table = toTable(rowOf('flowschemas', 'flowcontrol.apiserver.k8s.io'), flows, { now });
+  const table = toTable(rowOf('flowschemas'), flows, { now });
   t.same(
     table.rows!.map(({ cells }) => cells[0]),
     ['b', 'a', 'c'],
@@ -237,13 +199,13 @@ t.test('what goes with a row', async (t) => {
 
 t.test('a bookmark is read as an object in which nothing is set', async (t) => {
   const metadata = { resourceVersion: '7' };
-  const bookmark = (resource: string, group = '', includeObject: 'None' | 'Metadata' | 'Object' = 'Metadata') =>
+  const bookmark = (resource: string, group?: string, includeObject: 'None' | 'Metadata' | 'Object' = 'Metadata') =>
     bookmarkTable(rowOf(resource, group), { kind: 'K', metadata }, { includeObject, withColumns: true });
-  const cells = (resource: string, group = '') => bookmark(resource, group).rows![0]!.cells;
+  const cells = (resource: string, group?: string) => bookmark(resource, group).rows![0]!.cells;
   t.same(cells('pods'), ['', '0/0', '', '0', '<unknown>', '<none>', '<none>', '<none>', '<none>']);
-  t.same(cells('deployments', 'apps'), ['', '0/0', 0, 0, '<unknown>', '', '', '']);
-  t.same(cells('roles', 'rbac.authorization.k8s.io'), ['', '0001-01-01T00:00:00Z']);
-  t.same(cells('ipaddresses', 'networking.k8s.io'), ['', '<none>']);
+  t.same(cells('deployments'), ['', '0/0', 0, 0, '<unknown>', '', '', '']);
+  t.same(cells('roles'), ['', '0001-01-01T00:00:00Z']);
+  t.same(cells('ipaddresses'), ['', '<none>']);
   for (const row of resourceRows) {
     const shown = cells(row.handle.resource, row.handle.group);
     t.notOk(shown.includes(null), row.handle.kind);
@@ -256,7 +218,7 @@ t.test('a bookmark is read as an object in which nothing is set', async (t) => {
 
 t.test('cells that say less than one would think', async (t) => {
   const rules = (...hosts: string[]) => ({ spec: { rules: hosts.map((host) => ({ host })) } });
-  const hosts = (...names: string[]) => shown('ingresses', rules(...names), 'networking.k8s.io')['Hosts'];
+  const hosts = (...names: string[]) => shown('ingresses', rules(...names))['Hosts'];
   t.equal(hosts('a', 'b', 'c'), 'a,b,c');
   t.equal(hosts('a', '', 'b', 'c', 'd'), 'a,b,c + 2 more...', 'rules are counted, not hosts');
   t.equal(hosts('', ''), '*');
@@ -265,18 +227,16 @@ t.test('cells that say less than one would think', async (t) => {
     Endpoints: '',
   });
   const annotations = { 'ingressclass.kubernetes.io/is-default-class': 'true' };
-  t.match(shown('ingressclasses', { metadata: { annotations }, spec: {} }, 'networking.k8s.io'), {
+  t.match(shown('ingressclasses', { metadata: { annotations }, spec: {} }), {
     Name: 'x (default)',
   });
 });
 
 t.test('the types of columns are what they are called, not what stands in them', async (t) => {
-  const types = (resource: string, group = '') =>
-    Object.fromEntries(
-      toTable(rowOf(resource, group), [], { now }).columnDefinitions!.map(({ name, type }) => [name, type]),
-    );
-  t.match(types('deployments', 'apps'), { 'Up-to-date': 'string', Available: 'string' });
-  t.match(types('replicasets', 'apps'), { Desired: 'integer', Current: 'integer' });
-  t.match(types('cronjobs', 'batch'), { Suspend: 'boolean', Active: 'integer' });
+  const types = (resource: string) =>
+    Object.fromEntries(toTable(rowOf(resource), [], { now }).columnDefinitions!.map(({ name, type }) => [name, type]));
+  t.match(types('deployments'), { 'Up-to-date': 'string', Available: 'string' });
+  t.match(types('replicasets'), { Desired: 'integer', Current: 'integer' });
+  t.match(types('cronjobs'), { Suspend: 'boolean', Active: 'integer' });
   t.match(types('secrets'), { Data: 'string' });
 });

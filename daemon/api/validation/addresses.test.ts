@@ -23,9 +23,8 @@ t.test('a range that was let in before may stay', async (t) => {
     spec: { podSelector: {}, egress: [{ to: ranges.map((cidr) => ({ ipBlock: { cidr } })) }] },
   });
   const message = 'Invalid value: "10.0.0.5/24": must not have bits set beyond the prefix length';
-  const group = 'networking.k8s.io';
-  t.same(create('networkpolicies', policy('10.0.0.5/24'), group), [`spec.egress[0].to[0].ipBlock.cidr: ${message}`]);
-  t.same(update('networkpolicies', policy('10.0.0.5/24'), policy('10.1.0.0/24', '10.0.0.5/24'), group), []);
+  t.same(create('networkpolicies', policy('10.0.0.5/24')), [`spec.egress[0].to[0].ipBlock.cidr: ${message}`]);
+  t.same(update('networkpolicies', policy('10.0.0.5/24'), policy('10.1.0.0/24', '10.0.0.5/24')), []);
   const balancer = (...loadBalancerSourceRanges: string[]) => ({
     spec: { type: 'LoadBalancer', ports: [{ port: 80 }], loadBalancerSourceRanges },
   });

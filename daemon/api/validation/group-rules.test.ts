@@ -5,7 +5,7 @@ import { create, update } from './testing/rules.ts';
 t.test('autoscalers', async (t) => {
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
   const refused = (spec: object) =>
-    create('horizontalpodautoscalers', { spec: { scaleTargetRef, maxReplicas: 3, ...spec } }, 'autoscaling');
+    create('horizontalpodautoscalers', { spec: { scaleTargetRef, maxReplicas: 3, ...spec } });
   t.same(refused({}), []);
   t.same(refused({ maxReplicas: 0, minReplicas: undefined }), [
     'spec.maxReplicas: Required value: must be set and greater than 0',
@@ -28,7 +28,7 @@ t.test('autoscalers', async (t) => {
   t.same(refused(bare), [noGroup]);
   t.same(refused({ scaleTargetRef: { kind: 'ReplicationController', name: 'web' } }), []);
   const old = { spec: { ...bare, maxReplicas: 3 } };
-  t.same(update('horizontalpodautoscalers', old, { spec: { ...bare, maxReplicas: 4 } }, 'autoscaling'), []);
+  t.same(update('horizontalpodautoscalers', old, { spec: { ...bare, maxReplicas: 4 } }), []);
   t.same(refused({ behavior: { scaleDown: { policies: [{ type: 'Pods', value: 0, periodSeconds: 1801 }] } } }), [
     'spec.behavior.scaleDown.policies[0].value: Invalid value: 0: must be greater than zero',
     'spec.behavior.scaleDown.policies[0].periodSeconds: Invalid value: 1801: must be less than or equal to 1800',
@@ -36,7 +36,6 @@ t.test('autoscalers', async (t) => {
 });
 
 t.test('flow control', async (t) => {
-  const group = 'flowcontrol.apiserver.k8s.io';
   const rule = { verbs: ['get'], apiGroups: ['*'], resources: ['*'], namespaces: ['*'] };
   const schema = (more: object) => ({
     spec: {
@@ -45,36 +44,35 @@ t.test('flow control', async (t) => {
       ...more,
     },
   });
-  t.same(create('flowschemas', schema({}), group), []);
-  t.same(create('flowschemas', schema({ matchingPrecedence: 1 }), group), [
+  t.same(create('flowschemas', schema({})), []);
+  t.same(create('flowschemas', schema({ matchingPrecedence: 1 })), [
     "spec.matchingPrecedence: Invalid value: 1: only the schema named 'exempt' may have matchingPrecedence 1",
   ]);
-  t.same(create('flowschemas', schema({ rules: [{ subjects: [{ kind: 'Group' }], resourceRules: [rule] }] }), group), [
+  t.same(create('flowschemas', schema({ rules: [{ subjects: [{ kind: 'Group' }], resourceRules: [rule] }] })), [
     "spec.rules[0].subjects[0].group: Required value: group is required when subject kind is 'Group'",
   ]);
   const level = (limitResponse: object) => ({ spec: { type: 'Limited', limited: { limitResponse } } });
-  t.same(create('prioritylevelconfigurations', level({ type: 'Queue', queuing: {} }), group), []);
-  t.same(create('prioritylevelconfigurations', level({ type: 'Queue' }), group), [
+  t.same(create('prioritylevelconfigurations', level({ type: 'Queue', queuing: {} })), []);
+  t.same(create('prioritylevelconfigurations', level({ type: 'Queue' })), [
     'spec.limited.limitResponse.queuing: Required value: must not be empty if limited.limitResponse.type is Limited',
   ]);
 });
 
 t.test('storage', async (t) => {
-  const group = 'storage.k8s.io';
-  t.same(create('volumeattributesclasses', { driverName: 'd.example.com' }, group), [
+  t.same(create('volumeattributesclasses', { driverName: 'd.example.com' }), [
     'parameters: Required value: must contain at least one key/value pair',
   ]);
   const attributes = (iops: string) => ({ driverName: 'd.example.com', parameters: { iops } });
-  t.same(update('volumeattributesclasses', attributes('1'), attributes('2'), group), [
+  t.same(update('volumeattributesclasses', attributes('1'), attributes('2')), [
     'parameters: Forbidden: updates to parameters are forbidden.',
   ]);
   const node = (...drivers: object[]) => ({ spec: { drivers } });
-  t.same(create('csinodes', node({ name: 'd', nodeID: 'n' }, { name: 'd', nodeID: '' }), group), [
+  t.same(create('csinodes', node({ name: 'd', nodeID: 'n' }, { name: 'd', nodeID: '' })), [
     'spec.drivers[1].nodeID: Required value',
     'spec.drivers[1].name: Duplicate value: "d"',
   ]);
   const topology = { matchLabelExpressions: [{ key: 'zone', values: ['a', 'a'] }] };
-  t.same(create('storageclasses', { provisioner: 'p', allowedTopologies: [topology] }, group), [
+  t.same(create('storageclasses', { provisioner: 'p', allowedTopologies: [topology] }), [
     'allowedTopologies[0].matchLabelExpressions[0].values[1]: Duplicate value: "a"',
   ]);
 });
@@ -124,17 +122,14 @@ t.test('limits and quotas', async (t) => {
 });
 
 t.test('policies that change objects', async (t) => {
-  const group = 'admissionregistration.k8s.io';
   const rule = (operation: string) => ({
     resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: [operation], resources: ['pods'] }],
   });
   const mutation = { patchType: 'JSONPatch', jsonPatch: { expression: '[JSONPatch{}]' } };
   const policy = (spec: object) =>
-    create(
-      'mutatingadmissionpolicies',
-      { spec: { matchConstraints: rule('CREATE'), reinvocationPolicy: 'Never', mutations: [mutation], ...spec } },
-      group,
-    );
+    create('mutatingadmissionpolicies', {
+      spec: { matchConstraints: rule('CREATE'), reinvocationPolicy: 'Never', mutations: [mutation], ...spec },
+    });
   t.same(policy({ paramKind: { apiVersion: 'example.com/v1', kind: 'Limit' } }), []);
   t.same(policy({ matchConstraints: rule('DELETE') }), [
     'spec.matchConstraints.resourceRules.operations: Unsupported value: "DELETE": supported values: "*", "CONNECT", "CREATE", "UPDATE"',
@@ -146,7 +141,7 @@ t.test('policies that change objects', async (t) => {
     'spec.paramKind.apiVersion: Invalid value: "a/b/c": unexpected GroupVersion string: a/b/c',
     'spec.paramKind.kind: Required value',
   ]);
-  const binding = (spec: object) => create('mutatingadmissionpolicybindings', { spec }, group);
+  const binding = (spec: object) => create('mutatingadmissionpolicybindings', { spec });
   t.same(binding({ policyName: 'p', paramRef: { name: 'x', parameterNotFoundAction: 'Deny' } }), []);
   t.same(binding({ paramRef: {}, matchResources: rule('DELETE') }), [
     'spec.policyName: Required value',
@@ -177,11 +172,10 @@ t.test('what the original refuses is refused in its words', async (t) => {
   const csr = (more: object) => ({ spec: { ...spec, ...more } });
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const backend = { defaultBackend: { service: { name: 's', port: { number: 80 } } } };
-  for (const [resource, group, object, ...refusals] of [
-    ['validatingwebhookconfigurations', 'admissionregistration.k8s.io', hook({})],
+  for (const [resource, object, ...refusals] of [
+    ['validatingwebhookconfigurations', hook({})],
     [
       'validatingwebhookconfigurations',
-      'admissionregistration.k8s.io',
       hook({ clientConfig: { url: 'http://u:p@/?a=b#c' } }),
       `webhooks[0].clientConfig.url: Invalid value: "http": 'https' is the only allowed URL scheme; desired format: https://host[/path]`,
       'webhooks[0].clientConfig.url: Invalid value: "": host must be specified; desired format: https://host[/path]',
@@ -191,14 +185,12 @@ t.test('what the original refuses is refused in its words', async (t) => {
     ],
     [
       'validatingwebhookconfigurations',
-      'admissionregistration.k8s.io',
       hook(service({ path: '/x//y/', port: 0 })),
       'webhooks[0].clientConfig.service.port: Invalid value: 0: port is not valid: must be between 1 and 65535, inclusive',
       'webhooks[0].clientConfig.service.path: Invalid value: "/x//y/": segment[1] may not be empty',
     ],
     [
       'mutatingwebhookconfigurations',
-      'admissionregistration.k8s.io',
       hook({ ...rule('a/*', 'a/b'), reinvocationPolicy: 'x', admissionReviewVersions: ['v1', 'v1'] }),
       `webhooks[0].rules[0].resources[1]: Invalid value: "a/b": if 'a/*' is present, must not specify a/b`,
       'webhooks[0].admissionReviewVersions[1]: Invalid value: "v1": duplicate version',
@@ -206,21 +198,18 @@ t.test('what the original refuses is refused in its words', async (t) => {
     ],
     [
       'certificatesigningrequests',
-      'certificates.k8s.io',
       csr({ usages: ['client auth', 'client auth'], signerName: 'kubernetes.io/legacy-unknown' }),
       'spec.usages[1]: Duplicate value: "client auth"',
       'spec.signerName: Invalid value: "kubernetes.io/legacy-unknown": the legacy signerName is not allowed via this API version',
     ],
     [
       'runtimeclasses',
-      'node.k8s.io',
       { handler: 'a', overhead: { podFixed: { foo: '1' } } },
       'overhead.limits[foo]: Invalid value: "foo": must be a standard resource type or fully qualified',
       'overhead.limits[foo]: Invalid value: "foo": must be a standard resource for containers',
     ],
     [
       'ingresses',
-      'networking.k8s.io',
       {
         metadata: { annotations: { 'kubernetes.io/ingress.class': 'a' } },
         spec: { ...backend, ingressClassName: 'b' },
@@ -229,20 +218,18 @@ t.test('what the original refuses is refused in its words', async (t) => {
     ],
     [
       'ingressclasses',
-      'networking.k8s.io',
       { spec: { controller: 'a.b/c', parameters: { kind: 'a/b', name: 'x' } } },
       `spec.parameters.kind: Invalid value: "a/b": may not contain '/'`,
     ],
     [
       'persistentvolumeclaims',
-      '',
       { spec: { ...claim, dataSource: { kind: 'Other', name: 'x' } } },
       ...['dataSource', 'dataSourceRef'].map(
         (field) =>
           `spec.${field}: Invalid value: "Other": must be 'PersistentVolumeClaim' when referencing the default apiGroup`,
       ),
     ],
-  ] as [string, string, object, ...string[]][]) {
-    t.same(create(resource, object, group), refusals, `${resource} ${JSON.stringify(object)}`);
+  ] as [string, object, ...string[]][]) {
+    t.same(create(resource, object), refusals, `${resource} ${JSON.stringify(object)}`);
   }
 });

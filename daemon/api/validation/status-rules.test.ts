@@ -5,8 +5,7 @@ const template = { metadata: { labels: { app: 'a' } }, spec: { containers: [{ na
 const workload = { spec: { selector: { matchLabels: { app: 'a' } }, template } };
 
 t.test('counts of pods', async (t) => {
-  const change = (resource: string, to: object, from: object = {}) =>
-    updateStatus(resource, workload, from, to, 'apps');
+  const change = (resource: string, to: object, from: object = {}) => updateStatus(resource, workload, from, to);
   const counts = { replicas: 3, readyReplicas: 2, availableReplicas: 1 };
   for (const resource of ['replicasets', 'deployments', 'statefulsets']) t.same(change(resource, counts), [], resource);
   t.same(change('replicasets', { replicas: -1 }), [
@@ -33,7 +32,7 @@ const conditions = (...types: string[]) => ({ conditions: types.map((type) => ({
 const job = (spec: object = {}) => ({
   spec: { template: { spec: { ...template.spec, restartPolicy: 'Never' } }, ...spec },
 });
-const change = (from: object, to: object, spec: object = {}) => updateStatus('jobs', job(spec), from, to, 'batch');
+const change = (from: object, to: object, spec: object = {}) => updateStatus('jobs', job(spec), from, to);
 
 t.test('how a Job ends', async (t) => {
   const complete = { startTime: start, completionTime: end, ...conditions('SuccessCriteriaMet', 'Complete') };

@@ -2,7 +2,7 @@ import t from 'tap';
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { resourceRows } from '../resources/table.ts';
-import { invalidError } from './testing/invalid-error.ts';
+import { invalid } from '../status-errors.ts';
 import { context, create, created, rowOf, update } from './testing/rules.ts';
 
 const container = { name: 'c', image: 'nginx' };
@@ -13,10 +13,10 @@ const selector = { matchLabels: { app: 'a' } };
 
 t.test('what is right is let through', async (t) => {
   t.same(create('pods', podSpec()), []);
-  t.same(create('deployments', { spec: { selector, template } }, 'apps'), []);
+  t.same(create('deployments', { spec: { selector, template } }), []);
   t.same(create('services', { spec: { ports: [{ port: 80 }], selector: { app: 'a' } } }), []);
   t.same(create('configmaps', { data: { 'a.b': 'c' } }), []);
-  t.same(create('jobs', { spec: { template: { spec: { ...template.spec, restartPolicy: 'Never' } } } }, 'batch'), []);
+  t.same(create('jobs', { spec: { template: { spec: { ...template.spec, restartPolicy: 'Never' } } } }), []);
   t.same(create('namespaces', {}), []);
   t.same(create('secrets', { stringData: { a: 'b' } }), []);
 });
@@ -44,7 +44,7 @@ t.test('metadata', async (t) => {
   t.same(create('configmaps', { metadata: { annotations: { a: 'x'.repeat(262_144) } } }), [
     'metadata.annotations: Too long: may not be more than 262144 bytes',
   ]);
-  t.same(create('roles', { metadata: { name: 'a:b/c' } }, 'rbac.authorization.k8s.io'), [
+  t.same(create('roles', { metadata: { name: 'a:b/c' } }), [
     `metadata.name: Invalid value: "a:b/c": may not contain '/'`,
   ]);
 });
@@ -112,27 +112,27 @@ t.test('pod updates', async (t) => {
 t.test('workloads', async (t) => {
   const mismatch =
     'spec.template.metadata.labels: Invalid value: {"app":"a"}: `selector` does not match template `labels`';
-  t.same(create('deployments', { spec: { template } }, 'apps'), ['spec.selector: Required value', mismatch]);
-  t.same(create('daemonsets', { spec: { template } }, 'apps'), [mismatch]);
+  t.same(create('deployments', { spec: { template } }), ['spec.selector: Required value', mismatch]);
+  t.same(create('daemonsets', { spec: { template } }), [mismatch]);
   const unusable = { matchExpressions: [{ key: 'app', operator: 'Is' }] };
-  t.same(create('deployments', { spec: { template, selector: unusable } }, 'apps'), [
+  t.same(create('deployments', { spec: { template, selector: unusable } }), [
     'spec.selector.matchExpressions[0].operator: Invalid value: "Is": not a valid selector operator',
     'spec.selector: Invalid value: {"matchExpressions":[{"key":"app","operator":"Is"}]}: invalid label selector',
   ]);
-  t.same(create('deployments', { spec: { selector: { matchLabels: { app: 'b' } }, template } }, 'apps'), [
+  t.same(create('deployments', { spec: { selector: { matchLabels: { app: 'b' } }, template } }), [
     'spec.template.metadata.labels: Invalid value: {"app":"a"}: `selector` does not match template `labels`',
   ]);
-  t.same(create('deployments', { spec: { selector, template: { ...template, metadata: {} } } }, 'apps'), [
+  t.same(create('deployments', { spec: { selector, template: { ...template, metadata: {} } } }), [
     'spec.template.metadata.labels: Invalid value: null: `selector` does not match template `labels`',
   ]);
-  t.same(create('deployments', { spec: { selector, template, replicas: -1 } }, 'apps'), [
+  t.same(create('deployments', { spec: { selector, template, replicas: -1 } }), [
     'spec.replicas: Invalid value: -1: must be greater than or equal to 0',
   ]);
   const rollingUpdate = { maxSurge: 0, maxUnavailable: 0 };
-  t.same(create('deployments', { spec: { selector, template, strategy: { rollingUpdate } } }, 'apps'), [
+  t.same(create('deployments', { spec: { selector, template, strategy: { rollingUpdate } } }), [
     'spec.strategy.rollingUpdate.maxUnavailable: Invalid value: 0: may not be 0 when `maxSurge` is 0',
   ]);
-  t.same(create('deployments', { spec: { selector, template, strategy: { type: 'Rolling' } } }, 'apps'), [
+  t.same(create('deployments', { spec: { selector, template, strategy: { type: 'Rolling' } } }), [
     'spec.strategy: Unsupported value: {"Type":"Rolling","RollingUpdate":null}: supported values: "Recreate", "RollingUpdate"',
   ]);
   const moved = { metadata: { labels: { app: 'b', a: 'b' } }, spec: template.spec };
@@ -141,7 +141,6 @@ t.test('workloads', async (t) => {
       'deployments',
       { spec: { selector, template } },
       { spec: { selector: { matchLabels: { app: 'b', a: 'b' } }, template: moved } },
-      'apps',
     ),
     ['spec.selector: Invalid value: {"matchLabels":{"a":"b","app":"b"}}: field is immutable'],
   );
@@ -150,28 +149,27 @@ t.test('workloads', async (t) => {
       'statefulsets',
       { spec: { selector, template, serviceName: 'a' } },
       { spec: { selector, template, serviceName: 'b' } },
-      'apps',
     ),
     [
       "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden",
     ],
   );
-  t.same(create('jobs', { spec: { template } }, 'batch'), [
+  t.same(create('jobs', { spec: { template } }), [
     'spec.template.spec.restartPolicy: Required value: valid values: "OnFailure", "Never"',
   ]);
   const jobTemplate = { spec: { template: { spec: { ...template.spec, restartPolicy: 'Never' } } } };
-  t.same(create('cronjobs', { spec: { schedule: '* * *', jobTemplate } }, 'batch'), [
+  t.same(create('cronjobs', { spec: { schedule: '* * *', jobTemplate } }), [
     'spec.schedule: Invalid value: "* * *": expected exactly 5 fields, found 3: [* * *]',
   ]);
-  t.same(create('cronjobs', { spec: { schedule: '61 * * * *', jobTemplate } }, 'batch'), [
+  t.same(create('cronjobs', { spec: { schedule: '61 * * * *', jobTemplate } }), [
     'spec.schedule: Invalid value: "61 * * * *": end of range (61) above maximum (59): 61',
   ]);
-  t.same(create('cronjobs', { spec: { schedule: '*/5 1-3 * jan mon', jobTemplate } }, 'batch'), []);
+  t.same(create('cronjobs', { spec: { schedule: '*/5 1-3 * jan mon', jobTemplate } }), []);
 });
 
 t.test('stateful sets', async (t) => {
   const refusal = (spec: object, metadata: object = {}) =>
-    create('statefulsets', { metadata, spec: { selector, template, ...spec } }, 'apps');
+    create('statefulsets', { metadata, spec: { selector, template, ...spec } });
   t.same(refusal({}, { name: 'a.b' }), ['metadata.name: Invalid value: "a.b": must not contain dots']);
   t.same(refusal({ serviceName: 'a.b' }), ['spec.serviceName: Invalid value: "a.b": must not contain dots']);
   t.same(refusal({ persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Keep' } }), [
@@ -221,18 +219,17 @@ t.test('services, config, roles, ingress, budgets', async (t) => {
     'data[tls.crt]: Required value',
     'data[tls.key]: Required value',
   ]);
-  const rbac = 'rbac.authorization.k8s.io';
-  t.same(create('roles', { rules: [{ verbs: [], apiGroups: [''], resources: ['pods'] }] }, rbac), [
+  t.same(create('roles', { rules: [{ verbs: [], apiGroups: [''], resources: ['pods'] }] }), [
     'rules[0].verbs: Required value: verbs must contain at least one value',
   ]);
   const binding = (name: string) => ({ roleRef: { kind: 'Role', name } });
-  t.same(update('rolebindings', binding('a'), binding('b'), rbac), [
+  t.same(update('rolebindings', binding('a'), binding('b')), [
     'roleRef: Invalid value: {"APIGroup":"rbac.authorization.k8s.io","Kind":"Role","Name":"b"}: cannot change roleRef',
   ]);
-  t.same(create('ingresses', { spec: {} }, 'networking.k8s.io'), [
+  t.same(create('ingresses', { spec: {} }), [
     'spec: Invalid value: null: either `defaultBackend` or `rules` must be specified',
   ]);
-  t.same(create('poddisruptionbudgets', { spec: { minAvailable: 1, maxUnavailable: 1 } }, 'policy'), [
+  t.same(create('poddisruptionbudgets', { spec: { minAvailable: 1, maxUnavailable: 1 } }), [
     'spec: Invalid value: {"MinAvailable":1,"Selector":null,"MaxUnavailable":1,"UnhealthyPodEvictionPolicy":null}: minAvailable and maxUnavailable cannot be both set',
   ]);
 });
@@ -245,9 +242,9 @@ t.test('values as the original keeps them', async (t) => {
 });
 
 t.test('the refusal as a whole', async (t) => {
-  const { handle, validate } = rowOf('deployments', 'apps');
-  const errors = validate!(created('deployments', { spec: { replicas: -1, template } }, 'apps'), context);
-  const error = invalidError(handle, 'x', errors);
+  const { handle, validate } = rowOf('deployments');
+  const errors = validate!(created('deployments', { spec: { replicas: -1, template } }), context);
+  const error = invalid(handle, 'x', errors);
   t.equal(error.code, 422);
   t.equal(
     error.message,

@@ -1,10 +1,10 @@
 import t from 'tap';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { createCa } from '../../transport/tls/certificate.ts';
-import { resourceRows } from '../resources/table.ts';
+import { rowOf } from './testing/rules.ts';
 
-function warnings(resource: string, object: object, group = ''): string[] {
-  const row = resourceRows.find(({ handle }) => handle.resource === resource && handle.group === group)!;
+function warnings(resource: string, object: object): string[] {
+  const row = rowOf(resource);
   return row.warnings!({ metadata: { name: 'x' }, ...object } as KubernetesObject, undefined);
 }
 
@@ -24,7 +24,7 @@ t.test('what is most likely not meant', async (t) => {
     ],
   );
   const template = { spec: { containers: [container], nodeSelector: { 'beta.kubernetes.io/os': 'linux' } } };
-  t.same(warnings('deployments', { spec: { template } }, 'apps'), [
+  t.same(warnings('deployments', { spec: { template } }), [
     'spec.template.spec.nodeSelector[beta.kubernetes.io/os]: deprecated since v1.14; use "kubernetes.io/os" instead',
   ]);
   const terms = [{ matchExpressions: [{ key: 'node-role.kubernetes.io/master', operator: 'Exists' }] }];
@@ -37,7 +37,7 @@ t.test('what is most likely not meant', async (t) => {
     ],
     volumes: [{ name: 'v', secret: { secretName: 's', items: [{ path: 'a' }, { path: 'a/b' }] } }],
   };
-  t.same(warnings('jobs', { metadata: { name: 'a.b' }, spec: { template: { spec: busy } } }, 'batch'), [
+  t.same(warnings('jobs', { metadata: { name: 'a.b' }, spec: { template: { spec: busy } } }), [
     'metadata.name: this is used in Pod names and hostnames, which can result in surprising behavior; a DNS label is recommended: [must not contain dots]',
     'spec.template.spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].key: node-role.kubernetes.io/master is use "node-role.kubernetes.io/control-plane" instead',
     'volume "v" (Secret "s"): overlapping paths: "a/b" with "a"',
@@ -59,9 +59,7 @@ t.test('what is deprecated, or will not do what it says', async (t) => {
   t.same(warnings('nodes', { spec: { externalID: 'x' } }), [
     'spec.externalID: this field is deprecated, and is unused by Kubernetes',
   ]);
-  t.same(warnings('endpointslices', { addressType: 'FQDN' }, 'discovery.k8s.io'), [
-    'spec.addressType: FQDN endpoints are deprecated',
-  ]);
+  t.same(warnings('endpointslices', { addressType: 'FQDN' }), ['spec.addressType: FQDN endpoints are deprecated']);
   const preferred = {
     weight: 1,
     preference: { matchExpressions: [{ key: 'a', operator: 'In', values: ['b c'] }] },
@@ -100,7 +98,7 @@ t.test('certificates and keys that no server could use', async (t) => {
 t.test('balsa.io/fast-failover in the wrong place, or with a wrong value', async (t) => {
   const annotated = (value: string) => ({ name: 'x', annotations: { 'balsa.io/fast-failover': value } });
   const spec = (value: string) => ({ template: { metadata: annotated(value), spec: { containers: [container] } } });
-  t.same(warnings('deployments', { spec: spec('true') }, 'apps'), []);
-  t.match(warnings('deployments', { spec: spec('yes') }, 'apps'), [/must be "true" or "false"/]);
-  t.match(warnings('deployments', { metadata: annotated('false'), spec: spec('false') }, 'apps'), [/pod template/]);
+  t.same(warnings('deployments', { spec: spec('true') }), []);
+  t.match(warnings('deployments', { spec: spec('yes') }), [/must be "true" or "false"/]);
+  t.match(warnings('deployments', { metadata: annotated('false'), spec: spec('false') }), [/pod template/]);
 });

@@ -1,7 +1,8 @@
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { configmaps, services } from '../../apimachinery/types/resources.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { MemoryStore } from '../../store/memory-store.ts';
+import { overlayStore } from '../../store/overlay-store.ts';
 import type { Store, WatchHandler } from '../../store/store.ts';
 import { defineResource } from '../resources/define-resource.ts';
 import { storeKey, WatchCaches } from './watch-caches.ts';
@@ -13,20 +14,12 @@ const logger = createLogger('test', 'silent');
 /** A store whose watches the test can end, as a compaction or a restored snapshot does. */
 function breakable(store: Store): { store: Store; breakWatches: () => void } {
   const handlers: WatchHandler[] = [];
-  const wrapped = new Proxy(store, {
-    get(target, name) {
-      if (name === 'watch') {
-        return (request: Parameters<Store['watch']>[0], handler: WatchHandler) => {
-          handlers.push(handler);
-          return target.watch(request, handler);
-        };
-      }
-      const value: unknown = Reflect.get(target, name);
-      return typeof value === 'function' ? value.bind(target) : value;
-    },
-  });
+  const watch: Store['watch'] = (request, handler) => {
+    handlers.push(handler);
+    return store.watch(request, handler);
+  };
   return {
-    store: wrapped,
+    store: overlayStore(store, { watch }),
     breakWatches: () => {
       for (const handler of handlers.splice(0)) handler.onCancel(undefined);
     },
@@ -38,8 +31,9 @@ const text = (name: string, data: string) =>
     `{"kind":"ConfigMap","apiVersion":"v1","metadata":{"name":"${name}","namespace":"n"},"data":{"a":"${data}"}}`,
   );
 
-async function started(store: Store): Promise<WatchCaches> {
+async function started(t: Test, store: Store): Promise<WatchCaches> {
   const hub = new WatchCaches(store, [configMapRow, serviceRow], logger);
+  t.teardown(() => hub.stop());
   await hub.start();
   return hub;
 }
@@ -47,8 +41,7 @@ async function started(store: Store): Promise<WatchCaches> {
 t.test('caches hold what the store holds, with the revision spliced in', async (t) => {
   const store = new MemoryStore();
   await store.put({ key: storeKey(configMapRow, 'n/one'), value: text('one', '1') });
-  const hub = await started(store);
-  t.teardown(() => hub.stop());
+  const hub = await started(t, store);
   const cache = hub.cacheOf(configMapRow);
   const { revision } = await store.put({ key: storeKey(configMapRow, 'n/two'), value: text('two', '2') });
   t.ok(await hub.waitFor(revision, 1000));
@@ -76,8 +69,7 @@ t.test('text written in another order is served, and damaged text is known as un
   await store.put({ key: storeKey(configMapRow, 'n/garbage'), value: Buffer.from('k8s:enc:...') });
   const open = Buffer.from('{"kind":"ConfigMap","apiVersion":"v1","metadata":{"name":"op}');
   await store.put({ key: storeKey(configMapRow, 'n/open'), value: open });
-  const hub = await started(store);
-  t.teardown(() => hub.stop());
+  const hub = await started(t, store);
   const cache = hub.cacheOf(configMapRow);
   t.match(JSON.parse(cache.get('n/odd')!.json.toString()), { kind: 'ConfigMap', metadata: { resourceVersion: /\d/ } });
   t.same(
@@ -95,8 +87,7 @@ t.test('text written in another order is served, and damaged text is known as un
 t.test('when the watch of the store ends, caches load anew and watchers are told', async (t) => {
   const memory = new MemoryStore();
   const { store, breakWatches } = breakable(memory);
-  const hub = await started(store);
-  t.teardown(() => hub.stop());
+  const hub = await started(t, store);
   const cache = hub.cacheOf(configMapRow);
   let resets = 0;
   cache.onReset(() => resets++);
@@ -112,8 +103,7 @@ t.test('when the watch of the store ends, caches load anew and watchers are told
 
 t.test('keys of two levels find their cache', async (t) => {
   const store = new MemoryStore();
-  const hub = await started(store);
-  t.teardown(() => hub.stop());
+  const hub = await started(t, store);
   const value = Buffer.from('{"kind":"Service","apiVersion":"v1","metadata":{"name":"s","namespace":"n"}}');
   const { revision } = await store.put({ key: Buffer.from('/registry/services/specs/n/s'), value });
   t.ok(await hub.waitFor(revision, 1000));

@@ -2,6 +2,7 @@ import t from 'tap';
 import { pod } from '../../../apimachinery/testing/objects.ts';
 import type { PodSpec } from '../../../apimachinery/types/core-v1.ts';
 import { serveApi } from '../../testing/serve-api.ts';
+import { clausesOf } from '../../validation/testing/rules.ts';
 import { violations } from './checks.ts';
 import { noPodSecurityConfig } from './configuration.ts';
 import { podSecurity } from './pod-security.ts';
@@ -32,13 +33,10 @@ t.test('labels', async (t) => {
   t.equal(describeLevel(policy.audit), 'privileged:latest');
   const wrong = policyOf({ [`${prefix}enforce`]: 'strict', [`${prefix}warn-version`]: '1.2' });
   t.equal(wrong.enforce.level, 'restricted', 'what cannot be read is taken for the strictest');
-  t.same(
-    wrong.errors.map(({ field, detail }) => `${field}: ${detail}`),
-    [
-      `metadata.labels[${prefix}enforce]: Invalid value: "strict": must be one of privileged, baseline, restricted`,
-      `metadata.labels[${prefix}warn-version]: Invalid value: "1.2": must be "latest" or "v1.x"`,
-    ],
-  );
+  t.same(clausesOf(wrong.errors), [
+    `metadata.labels[${prefix}enforce]: Invalid value: "strict": must be one of privileged, baseline, restricted`,
+    `metadata.labels[${prefix}warn-version]: Invalid value: "1.2": must be "latest" or "v1.x"`,
+  ]);
 });
 
 t.test('rules', async (t) => {

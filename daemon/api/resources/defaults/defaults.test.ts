@@ -1,11 +1,11 @@
 import t from 'tap';
 import { copyJson } from '../../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../apimachinery/resource.ts';
-import { resourceRows } from '../table.ts';
+import { rowOf } from '../../validation/testing/rules.ts';
 import { defaultPullPolicy } from './image-reference.ts';
 
-function defaulted(resource: string, object: object, group = ''): Record<string, unknown> {
-  const row = resourceRows.find(({ handle }) => handle.resource === resource && handle.group === group)!;
+function defaulted(resource: string, object: object): Record<string, unknown> {
+  const row = rowOf(resource);
   const copy = copyJson({ metadata: { name: 'x' }, ...object }) as KubernetesObject;
   row.defaults?.(copy);
   const twice = copyJson(copy);
@@ -103,7 +103,7 @@ t.test('workloads', async (t) => {
     metadata: {},
     spec: { ...podDefaults, containers: [{ name: 'c', image: 'nginx:1', ...containerDefaults }] },
   };
-  t.same(defaulted('deployments', { spec: { selector: {}, template } }, 'apps')['spec'], {
+  t.same(defaulted('deployments', { spec: { selector: {}, template } })['spec'], {
     selector: {},
     template: defaultTemplate,
     replicas: 1,
@@ -111,16 +111,16 @@ t.test('workloads', async (t) => {
     revisionHistoryLimit: 10,
     progressDeadlineSeconds: 600,
   });
-  t.match(defaulted('deployments', { spec: { strategy: { type: 'Recreate' } } }, 'apps')['spec'], {
+  t.match(defaulted('deployments', { spec: { strategy: { type: 'Recreate' } } })['spec'], {
     strategy: { type: 'Recreate', rollingUpdate: undefined },
   });
-  t.same(defaulted('daemonsets', { spec: { selector: {}, template } }, 'apps')['spec'], {
+  t.same(defaulted('daemonsets', { spec: { selector: {}, template } })['spec'], {
     selector: {},
     template: defaultTemplate,
     updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 1, maxSurge: 0 } },
     revisionHistoryLimit: 10,
   });
-  t.same(defaulted('statefulsets', { spec: { selector: {}, template } }, 'apps')['spec'], {
+  t.same(defaulted('statefulsets', { spec: { selector: {}, template } })['spec'], {
     selector: {},
     template: defaultTemplate,
     podManagementPolicy: 'OrderedReady',
@@ -129,7 +129,7 @@ t.test('workloads', async (t) => {
     replicas: 1,
     revisionHistoryLimit: 10,
   });
-  t.same(defaulted('jobs', { spec: { template } }, 'batch')['spec'], {
+  t.same(defaulted('jobs', { spec: { template } })['spec'], {
     template: defaultTemplate,
     completions: 1,
     parallelism: 1,
@@ -139,16 +139,13 @@ t.test('workloads', async (t) => {
     manualSelector: false,
     podReplacementPolicy: 'TerminatingOrFailed',
   });
-  t.match(defaulted('jobs', { spec: { template, parallelism: 2 } }, 'batch')['spec'], { completions: undefined });
-  t.match(
-    defaulted('cronjobs', { spec: { schedule: '@daily', jobTemplate: { spec: { template } } } }, 'batch')['spec'],
-    {
-      concurrencyPolicy: 'Allow',
-      suspend: false,
-      successfulJobsHistoryLimit: 3,
-      failedJobsHistoryLimit: 1,
-    },
-  );
+  t.match(defaulted('jobs', { spec: { template, parallelism: 2 } })['spec'], { completions: undefined });
+  t.match(defaulted('cronjobs', { spec: { schedule: '@daily', jobTemplate: { spec: { template } } } })['spec'], {
+    concurrencyPolicy: 'Allow',
+    suspend: false,
+    successfulJobsHistoryLimit: 3,
+    failedJobsHistoryLimit: 1,
+  });
 });
 
 t.test('services', async (t) => {
@@ -175,7 +172,7 @@ t.test('the rest', async (t) => {
     metadata: { labels: { 'kubernetes.io/metadata.name': 'x' } },
     status: { phase: 'Active' },
   });
-  t.same(defaulted('networkpolicies', { spec: { egress: [{}] } }, 'networking.k8s.io').spec, {
+  t.same(defaulted('networkpolicies', { spec: { egress: [{}] } }).spec, {
     egress: [{}],
     podSelector: {},
     policyTypes: ['Ingress', 'Egress'],
@@ -197,11 +194,9 @@ t.test('the rest', async (t) => {
     },
   );
   t.match(
-    defaulted(
-      'horizontalpodautoscalers',
-      { spec: { maxReplicas: 3, behavior: { scaleDown: { selectPolicy: 'Min' } } } },
-      'autoscaling',
-    ),
+    defaulted('horizontalpodautoscalers', {
+      spec: { maxReplicas: 3, behavior: { scaleDown: { selectPolicy: 'Min' } } },
+    }),
     {
       spec: {
         minReplicas: 1,

@@ -5,7 +5,7 @@ import { countIndexes } from './job-policies.ts';
 
 const template = { spec: { containers: [{ name: 'c', image: 'nginx' }], restartPolicy: 'Never' } };
 const job = (spec: object) => ({ spec: { template, ...spec } });
-const refused = (spec: object) => create('jobs', job(spec), 'batch');
+const refused = (spec: object) => create('jobs', job(spec));
 
 t.test('failure policies', async (t) => {
   const rules = (...list: object[]) => ({ podFailurePolicy: { rules: list } });
@@ -52,8 +52,8 @@ t.test('success policies and indexes', async (t) => {
   ]);
   const size = (completions: number, parallelism: number) =>
     job({ completionMode: 'Indexed', completions, parallelism });
-  t.same(update('jobs', size(2, 2), size(3, 3), 'batch'), []);
-  t.same(update('jobs', size(2, 2), size(3, 2), 'batch'), [
+  t.same(update('jobs', size(2, 2), size(3, 3)), []);
+  t.same(update('jobs', size(2, 2), size(3, 2)), [
     'spec.completions: Invalid value: 3: can only be modified in tandem with spec.parallelism',
   ]);
 });
@@ -64,7 +64,7 @@ t.test('a suspended job may change where its pods go and what they ask for', asy
     spec: { suspend: true, template: { spec: { restartPolicy: 'Never', containers: [container], ...pod } } },
     ...more,
   });
-  const change = (pod: object, from: object = job({})) => update('jobs', from, job(pod), 'batch');
+  const change = (pod: object, from: object = job({})) => update('jobs', from, job(pod));
   const larger = { containers: [{ ...container, resources: { requests: { cpu: '2' } } }] };
   const nodeAffinity = {
     requiredDuringSchedulingIgnoredDuringExecution: {
@@ -86,15 +86,15 @@ t.test('the time zone in a schedule', async (t) => {
     spec: { schedule, ...(timeZone && { timeZone }), jobTemplate: { spec: { template } } },
   });
   const old = cron('TZ=UTC 1 * * * *');
-  t.match(create('cronjobs', old, 'batch'), [/^spec\.schedule: .*: cannot use TZ or CRON_TZ in schedule/]);
-  t.same(update('cronjobs', old, cron('TZ=UTC 2 * * * *'), 'batch'), [], 'what has one may keep it');
-  t.match(update('cronjobs', old, cron('TZ=UTC 2 * * * *', 'UTC'), 'batch'), [/cannot use both timeZone field and TZ/]);
+  t.match(create('cronjobs', old), [/^spec\.schedule: .*: cannot use TZ or CRON_TZ in schedule/]);
+  t.same(update('cronjobs', old, cron('TZ=UTC 2 * * * *')), [], 'what has one may keep it');
+  t.match(update('cronjobs', old, cron('TZ=UTC 2 * * * *', 'UTC')), [/cannot use both timeZone field and TZ/]);
 });
 
 t.test('a Job from before Kubernetes 1.27 can be updated without the prefixed labels', async (t) => {
   const labels = { 'controller-uid': 'u1', 'job-name': 'x' };
-  const old = created('jobs', job({}), 'batch') as unknown as Job;
+  const old = created('jobs', job({})) as unknown as Job;
   old.spec.selector = { matchLabels: labels };
   old.spec.template.metadata = { labels };
-  t.same(rowOf('jobs', 'batch').validateUpdate!(old, old, context), []);
+  t.same(rowOf('jobs').validateUpdate!(old, old, context), []);
 });

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { oneOfEach } from '../../testing/objects.ts';
-import { type Anything, context, created, rowOf, updateStatus } from '../testing/rules.ts';
+import { type Anything, clausesOf, context, created, rowOf, updateStatus } from '../testing/rules.ts';
 
 const group = 'certificates.k8s.io';
 const resource = 'certificatesigningrequests';
@@ -8,14 +8,14 @@ const { spec } = oneOfEach[`${group}/${resource}`] as { spec: object };
 const times = { lastUpdateTime: '2026-01-01T00:00:00Z', lastTransitionTime: '2026-01-01T00:00:00Z' };
 const condition = (type: string, status = 'True') => ({ type, status, ...times });
 const having = (...conditions: object[]) => ({ conditions });
-const withStatus = (status: object): Anything => ({ ...created(resource, { spec }, group), status });
+const withStatus = (status: object): Anything => ({ ...created(resource, { spec }), status });
 const approve = (from: object, to: object): string[] => {
-  const { approval } = rowOf(resource, group).subresourceStrategies!;
+  const { approval } = rowOf(resource).subresourceStrategies!;
   const [old, now] = [withStatus(from), withStatus(to)];
   approval!.prepareForUpdate!(now, old, context);
-  return approval!.validateUpdate!(now, old, context).map(({ field, detail }) => `${field}: ${detail}`);
+  return clausesOf(approval!.validateUpdate!(now, old, context));
 };
-const report = (from: object, to: object) => updateStatus(resource, { spec }, from, to, group);
+const report = (from: object, to: object) => updateStatus(resource, { spec }, from, to);
 
 t.test('through approval any condition can be set, and none of those that last be taken back', async (t) => {
   t.same(approve({}, having(condition('Approved'), condition('Seen', 'Unknown'))), []);

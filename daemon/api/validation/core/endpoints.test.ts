@@ -4,11 +4,7 @@ import { create } from '../testing/rules.ts';
 /** The errors of each kind that leads traffic to an address. */
 const errorsOf = (ip: string): string[][] => [
   create('endpoints', { subsets: [{ addresses: [{ ip }], ports: [{ port: 80 }] }] }),
-  create(
-    'endpointslices',
-    { addressType: ip.includes(':') ? 'IPv6' : 'IPv4', endpoints: [{ addresses: [ip] }] },
-    'discovery.k8s.io',
-  ),
+  create('endpointslices', { addressType: ip.includes(':') ? 'IPv6' : 'IPv4', endpoints: [{ addresses: [ip] }] }),
   create('services', { spec: { ports: [{ port: 80 }], externalIPs: [ip] } }),
 ];
 

@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { PersistentVolumeClaim } from '../../../apimachinery/types/core-v1.ts';
 import type { Errors } from '../field-error.ts';
-import { create, created, update } from '../testing/rules.ts';
+import { clausesOf, create, created, update } from '../testing/rules.ts';
 import {
   validatePersistentVolumeClaimStatus,
   validatePersistentVolumeClaimUpdate,
@@ -136,7 +136,7 @@ t.test('a bound claim that changes', async (t) => {
   const change = (from: object, to: object, applied?: string) => {
     const errors: Errors = [];
     validatePersistentVolumeClaimUpdate(bound(to, applied), bound(from, applied), errors);
-    return errors.map(({ field, detail }) => `${field}: ${detail}`);
+    return clausesOf(errors);
   };
   t.same(change(claim(), claim({ volumeAttributesClassName: 'a' }, '3Gi')), []);
   t.same(change(claim(), claim({}, '1500Mi')), [], 'a growth that failed may be taken back');
@@ -158,12 +158,9 @@ t.test('the status of a claim', async (t) => {
   const errors: Errors = [];
   const whole = { ...created('persistentvolumeclaims', claim()), status } as unknown as PersistentVolumeClaim;
   validatePersistentVolumeClaimStatus(whole, whole, errors);
-  t.same(
-    errors.map(({ field, detail }) => `${field}: ${detail}`),
-    [
-      'status.capacity[storage]: Invalid value: -1073741824: must be a valid resource quantity',
-      'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "storage"',
-      'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "ControllerResizeInProgress", "ControllerResizeInfeasible", "NodeResizeInProgress", "NodeResizeInfeasible", "NodeResizePending"',
-    ],
-  );
+  t.same(clausesOf(errors), [
+    'status.capacity[storage]: Invalid value: -1073741824: must be a valid resource quantity',
+    'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "storage"',
+    'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "ControllerResizeInProgress", "ControllerResizeInfeasible", "NodeResizeInProgress", "NodeResizeInfeasible", "NodeResizePending"',
+  ]);
 });

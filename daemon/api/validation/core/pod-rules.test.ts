@@ -162,7 +162,7 @@ t.test('names, restarts and label keys', async (t) => {
   t.same(create('configmaps', { metadata: { finalizers: ['mine'] } }), [
     'metadata.finalizers[0]: Invalid value: "mine": name is neither a standard finalizer name nor is it fully qualified',
   ]);
-  t.same(create('leases', { metadata: { finalizers: ['mine'] } }, 'coordination.k8s.io'), []);
+  t.same(create('leases', { metadata: { finalizers: ['mine'] } }), []);
 });
 
 t.test('a gated pod may change where it can run, not beside whom', async (t) => {

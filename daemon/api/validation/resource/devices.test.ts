@@ -1,12 +1,11 @@
 import t from 'tap';
 import { create, update, updateStatus } from '../testing/rules.ts';
 
-const group = 'resource.k8s.io';
 const exactly = { deviceClassName: 'gpu' };
 const claim = (devices: object) => ({ spec: { devices } });
 
 t.test('claims of devices', async (t) => {
-  const refused = (devices: object) => create('resourceclaims', claim(devices), group);
+  const refused = (devices: object) => create('resourceclaims', claim(devices));
   const firstAvailable = [
     { name: 'big', ...exactly },
     { name: 'small', ...exactly, count: 2 },
@@ -40,17 +39,17 @@ t.test('claims of devices', async (t) => {
     'spec.devices.requests[0].exactly.tolerations[0].value: Invalid value: "b": must be empty for operator `Exists`',
     'spec.devices.requests[0].exactly.tolerations[0].effect: Unsupported value: "Maybe": supported values: "NoExecute", "NoSchedule", "None"',
   ]);
-  t.match(update('resourceclaims', claim({ requests }), claim({}), group), [/^spec: Invalid .*: field is immutable$/]);
+  t.match(update('resourceclaims', claim({ requests }), claim({})), [/^spec: Invalid .*: field is immutable$/]);
   const template = (devices: object) => ({ spec: claim(devices) });
-  t.same(create('resourceclaimtemplates', template({ requests }), group), []);
-  t.same(create('resourceclaimtemplates', template({ requests: [{ name: 'one' }] }), group), [
+  t.same(create('resourceclaimtemplates', template({ requests })), []);
+  t.same(create('resourceclaimtemplates', template({ requests: [{ name: 'one' }] })), [
     'spec.spec.devices.requests[0]: Required value: exactly one of `exactly` or `firstAvailable` is required',
   ]);
 });
 
 t.test('the status of a claim', async (t) => {
   const spec = claim({ requests: [{ name: 'one', exactly }] });
-  const change = (to: object, from: object = {}) => updateStatus('resourceclaims', spec, from, to, group);
+  const change = (to: object, from: object = {}) => updateStatus('resourceclaims', spec, from, to);
   t.same(change({ reservedFor: [{ resource: 'pods', name: 'p' }] }), [
     'status.reservedFor[0].uid: Required value',
     'status.reservedFor: Forbidden: may not be specified when `allocated` is not set',
@@ -78,7 +77,7 @@ t.test('the status of a claim', async (t) => {
 });
 
 t.test('classes of devices', async (t) => {
-  const refused = (spec: object) => create('deviceclasses', { spec }, group);
+  const refused = (spec: object) => create('deviceclasses', { spec });
   t.same(refused({ selectors: [{ cel: { expression: 'true' } }], extendedResourceName: 'example.com/gpu' }), []);
   const choosing = (expression: string) => refused({ selectors: [{ cel: { expression } }] });
   const large = 'device.capacity["gpu.example.com"].memory.compareTo(quantity("1Gi")) >= 0';
@@ -100,7 +99,7 @@ t.test('classes of devices', async (t) => {
 t.test('slices of devices', async (t) => {
   const pool = { name: 'n', generation: 1, resourceSliceCount: 1 };
   const slice = (more: object) => ({ spec: { driver: 'gpu.example.com', pool, nodeName: 'n', ...more } });
-  const refused = (more: object) => create('resourceslices', slice(more), group);
+  const refused = (more: object) => create('resourceslices', slice(more));
   const attributes = { 'example.com/size': { int: 1 }, version: { version: '1.2.3-rc.1' } };
   t.same(refused({ devices: [{ name: 'a', attributes, capacity: { memory: { value: '1Gi' } } }] }), []);
   t.same(refused({ driver: '', allNodes: true, pool: { name: 'n' } }), [
@@ -116,7 +115,7 @@ t.test('slices of devices', async (t) => {
   t.match(refused({ devices: [{ name: 'a', attributes: { 'a-b': { bool: true } } }] }), [
     /^spec.devices\[0\].attributes: Invalid value: "a-b": a valid C identifier must start with/,
   ]);
-  t.same(update('resourceslices', slice({}), slice({ driver: 'other.example.com' }), group), [
+  t.same(update('resourceslices', slice({}), slice({ driver: 'other.example.com' })), [
     'spec.driver: Invalid value: "other.example.com": field is immutable',
   ]);
 });
