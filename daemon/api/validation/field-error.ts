@@ -85,6 +85,17 @@ export function validateChoice(
   if (value !== undefined && !supported.includes(value)) notSupported(errors, field, value, supported);
 }
 
+/** A value that must be one of a few. */
+export function requireChoice(
+  value: string | undefined,
+  supported: readonly string[],
+  field: string,
+  errors: Errors,
+): void {
+  if (!value) required(errors, field);
+  else validateChoice(value, supported, field, errors);
+}
+
 /** The indexes of the keys that have been there before. */
 export function repeatedAt(keys: readonly unknown[]): ReadonlySet<number> {
   const seen = new Set<unknown>();
@@ -109,4 +120,15 @@ export function validateOptional(
   errors: Errors,
 ): void {
   if (value !== undefined) invalidAll(errors, field, value, check(value));
+}
+
+/** A text that may not be empty, and passes `check`. */
+export function validateRequired(
+  value: string | undefined,
+  check: (value: string) => readonly string[],
+  field: string,
+  errors: Errors,
+): void {
+  if (!value) required(errors, field);
+  else invalidAll(errors, field, value, check(value));
 }

@@ -17,9 +17,11 @@ import {
   invalidAll,
   notSupported,
   refuseRepeated,
+  requireChoice,
   required,
   validateChoice,
   validateOptional,
+  validateRequired,
 } from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
 import { failurePolicies, validateMatch } from './webhooks.ts';
@@ -103,15 +105,11 @@ export function validateMutatingPolicy(policy: MutatingAdmissionPolicy, errors: 
   validateParamKind(policy.spec?.paramKind, errors);
   validateConstraints(matchConstraints, errors);
   validateMutatingOperations(matchConstraints, 'spec.matchConstraints', errors);
-  if (!reinvocationPolicy) required(errors, 'spec.reinvocationPolicy');
-  else if (!reinvocationPolicies.includes(reinvocationPolicy)) {
-    notSupported(errors, 'spec.reinvocationPolicy', reinvocationPolicy, reinvocationPolicies);
-  }
+  requireChoice(reinvocationPolicy, reinvocationPolicies, 'spec.reinvocationPolicy', errors);
   if (mutations.length === 0) required(errors, 'spec.mutations', 'mutations must contain at least one item');
   for (const [index, { patchType, jsonPatch, applyConfiguration }] of mutations.entries()) {
     const at = `spec.mutations[${index}]`;
-    if (!patchType) required(errors, `${at}.patchType`);
-    else if (!patchTypes.includes(patchType)) notSupported(errors, `${at}.patchType`, patchType, patchTypes);
+    requireChoice(patchType, patchTypes, `${at}.patchType`, errors);
     for (const [type, name, part] of [
       ['JSONPatch', 'jsonPatch', jsonPatch],
       ['ApplyConfiguration', 'applyConfiguration', applyConfiguration],
@@ -138,10 +136,7 @@ function validateParamRef(ref: ParamRef | undefined, errors: Errors): void {
   validateLabelSelector(selector, `${field}.selector`, errors);
   if (both) forbidden(errors, `${field}.selector`, 'name and selector are mutually exclusive');
   if (name === '' && selector === undefined) required(errors, field, 'one of name or selector must be specified');
-  if (!action) required(errors, `${field}.parameterNotFoundAction`);
-  else if (!notFoundActions.includes(action)) {
-    notSupported(errors, `${field}.parameterNotFoundAction`, action, notFoundActions);
-  }
+  requireChoice(action, notFoundActions, `${field}.parameterNotFoundAction`, errors);
 }
 
 type BindingSpec = MutatingAdmissionPolicyBinding['spec'];
@@ -149,8 +144,7 @@ type BindingSpec = MutatingAdmissionPolicyBinding['spec'];
 /** Validates the fields that the bindings of validating and mutating policies share. */
 function validateBindingSpec(spec: BindingSpec | undefined, errors: Errors): void {
   const { policyName, paramRef, matchResources } = spec ?? {};
-  if (!policyName) required(errors, 'spec.policyName');
-  else invalidAll(errors, 'spec.policyName', policyName, dns1123Subdomain(policyName));
+  validateRequired(policyName, dns1123Subdomain, 'spec.policyName', errors);
   validateParamRef(paramRef, errors);
   validateMatch(matchResources, 'spec.matchResources', errors);
 }
@@ -165,11 +159,8 @@ export function validatePolicyBinding({ spec }: ValidatingAdmissionPolicyBinding
   const actions = spec?.validationActions ?? [];
   if (actions.length === 0) required(errors, 'spec.validationActions', 'at least one validation action is required');
   refuseRepeated(actions, 'spec.validationActions', errors);
-  for (const [index, action] of actions.entries()) {
-    if (!['Audit', 'Deny', 'Warn'].includes(action)) {
-      notSupported(errors, `spec.validationActions[${index}]`, action, ['Audit', 'Deny', 'Warn']);
-    }
-  }
+  for (const [index, action] of actions.entries())
+    validateChoice(action, ['Audit', 'Deny', 'Warn'], `spec.validationActions[${index}]`, errors);
   if (actions.includes('Deny') && actions.includes('Warn')) {
     invalid(
       errors,

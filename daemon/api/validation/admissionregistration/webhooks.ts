@@ -48,9 +48,7 @@ function validateRules(rules: readonly NamedRuleWithOperations[] | undefined, fi
     for (const [place, operation] of (rule.operations ?? []).entries()) {
       if (!operations.includes(operation)) notSupported(errors, `${at}.operations[${place}]`, operation, operations);
     }
-    if (rule.scope !== undefined && !['*', 'Cluster', 'Namespaced'].includes(rule.scope)) {
-      notSupported(errors, `${at}.scope`, rule.scope, ['*', 'Cluster', 'Namespaced']);
-    }
+    validateChoice(rule.scope, ['*', 'Cluster', 'Namespaced'], `${at}.scope`, errors);
   }
 }
 
@@ -121,9 +119,7 @@ export function validateWebhooks(
       else invalidAll(errors, `${field}[${place}]`, version, dns1035Label(version));
     }
     const { reinvocationPolicy: reinvocation } = webhook as MutatingWebhook;
-    if (reinvocation !== undefined && !reinvocationPolicies.includes(reinvocation)) {
-      notSupported(errors, `${at}.reinvocationPolicy`, reinvocation, reinvocationPolicies);
-    }
+    validateChoice(reinvocation, reinvocationPolicies, `${at}.reinvocationPolicy`, errors);
     validateMatch(webhook, at, errors);
     validateWebhookClient(webhook.clientConfig, `${at}.clientConfig`, errors);
     checkMatchConditions(webhook.matchConditions ?? [], `${at}.matchConditions`, errors);

@@ -4,7 +4,7 @@ import type {
   CustomResourceDefinitionNames,
 } from '../../../apimachinery/types/apiextensions-v1.ts';
 import { validateCrdUpdate, validateVersions } from '../../customresources/crd-validation.ts';
-import { type Errors, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import { type Errors, invalid, invalidAll, requireChoice, required } from '../field-error.ts';
 
 export function validateCustomResourceDefinitionUpdate(
   next: CustomResourceDefinition,
@@ -37,10 +37,7 @@ export function validateCustomResourceDefinition(
     if (!group.includes('.') && dns1123Subdomain(group).length === 0)
       invalid(errors, 'spec.group', group, 'should be a domain with at least one dot');
   }
-  if (!scope) required(errors, 'spec.scope');
-  else if (!['Cluster', 'Namespaced'].includes(scope)) {
-    notSupported(errors, 'spec.scope', scope, ['Cluster', 'Namespaced']);
-  }
+  requireChoice(scope, ['Cluster', 'Namespaced'], 'spec.scope', errors);
   if (versions.filter((version) => version.storage).length !== 1) {
     invalid(
       errors,

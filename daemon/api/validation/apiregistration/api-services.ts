@@ -21,16 +21,13 @@ export function validateApiService({ metadata, spec }: APIService, errors: Error
   else if (version !== 'v1')
     required(errors, 'spec.group', 'only v1 may have an empty group and it better be legacy kube');
   invalidAll(errors, 'spec.version', version, dns1035Label(version));
-  if (!((spec?.groupPriorityMinimum ?? 0) > 0) || (spec?.groupPriorityMinimum ?? 0) > 20_000) {
-    invalid(
-      errors,
-      'spec.groupPriorityMinimum',
-      spec?.groupPriorityMinimum ?? 0,
-      'must be positive and less than 20000',
-    );
-  }
-  if (!((spec?.versionPriority ?? 0) > 0) || (spec?.versionPriority ?? 0) > 1000) {
-    invalid(errors, 'spec.versionPriority', spec?.versionPriority ?? 0, 'must be positive and less than 1000');
+  for (const [name, most] of [
+    ['groupPriorityMinimum', 20_000],
+    ['versionPriority', 1000],
+  ] as const) {
+    const priority = spec?.[name] ?? 0;
+    if (priority <= 0 || priority > most)
+      invalid(errors, `spec.${name}`, priority, `must be positive and less than ${most}`);
   }
   if (spec?.service === undefined) {
     if (spec?.caBundle)

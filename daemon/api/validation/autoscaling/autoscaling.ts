@@ -12,7 +12,16 @@ import type {
 import { own } from '../../../lib/own-keys.ts';
 import { autoscalersStoredAsV2 } from '../../resources/autoscaler-storage.ts';
 import { validateContainerResourceName } from '../core/resources.ts';
-import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import {
+  type Errors,
+  forbidden,
+  invalid,
+  invalidAll,
+  notSupported,
+  required,
+  validateChoice,
+  validateRequired,
+} from '../field-error.ts';
 
 interface AutoscalerBounds {
   minReplicas?: number;
@@ -35,8 +44,7 @@ function validateReference(
 ): void {
   for (const name of ['kind', 'name'] as const) {
     const value = reference?.[name];
-    if (!value) required(errors, `${field}.${name}`);
-    else invalidAll(errors, `${field}.${name}`, value, pathSegment(value));
+    validateRequired(value, pathSegment, `${field}.${name}`, errors);
   }
   if (versionProblem !== undefined) {
     invalid(errors, `${field}.apiVersion`, reference?.apiVersion ?? '', versionProblem);
@@ -193,9 +201,7 @@ function validateRules(rules: HPAScalingRules | undefined, field: string, errors
   } else if (window !== undefined && window > mostWindowSeconds) {
     invalid(errors, windowField, window, `must be less than or equal to ${mostWindowSeconds}`);
   }
-  if (selectPolicy !== undefined && !selectPolicies.includes(selectPolicy)) {
-    notSupported(errors, `${field}.selectPolicy`, selectPolicy, selectPolicies);
-  }
+  validateChoice(selectPolicy, selectPolicies, `${field}.selectPolicy`, errors);
   if (policies.length === 0) required(errors, `${field}.policies`, 'must specify at least one Policy');
   for (const [index, { type, value, periodSeconds }] of policies.entries()) {
     const at = `${field}.policies[${index}]`;

@@ -26,7 +26,8 @@ const statuses = ['False', 'True', 'Unknown'];
 /** A list of strings as Go prints it with `%q`. */
 const quoted = (values: readonly string[]) => `[${values.map((value) => JSON.stringify(value)).join(' ')}]`;
 
-function requireChoice(value: string | undefined, supported: readonly string[], field: string, errors: Errors): void {
+/** As `requireChoice`, but the refusal of a missing value lists the choices too. */
+function requireListed(value: string | undefined, supported: readonly string[], field: string, errors: Errors): void {
   if (!value) required(errors, field, `valid values: ${quoted(supported)}`);
   else if (!supported.includes(value)) notSupported(errors, field, value, supported);
 }
@@ -40,7 +41,7 @@ type ExitCodes = NonNullable<PodFailurePolicyRule['onExitCodes']>;
 
 function validateExitCodes(codes: ExitCodes, containers: ReadonlySet<string>, field: string, errors: Errors): void {
   const { containerName, operator, values = [] } = codes;
-  requireChoice(operator, operators, `${field}.operator`, errors);
+  requireListed(operator, operators, `${field}.operator`, errors);
   if (containerName !== undefined && !containers.has(containerName)) {
     const message = 'must be one of the container or initContainer names in the pod template';
     invalid(errors, `${field}.containerName`, containerName, message);
@@ -67,7 +68,7 @@ export function validatePodFailurePolicy(spec: JobSpec, field: string, errors: E
     const at = `${field}.rules[${index}]`;
     if (action === 'FailIndex' && spec.backoffLimitPerIndex === undefined) {
       invalid(errors, `${at}.action`, action, 'requires the backoffLimitPerIndex to be set');
-    } else requireChoice(action, actions, `${at}.action`, errors);
+    } else requireListed(action, actions, `${at}.action`, errors);
     if (onExitCodes !== undefined) validateExitCodes(onExitCodes, names, `${at}.onExitCodes`, errors);
     if (onPodConditions.length > mostPatterns) {
       tooMany(errors, `${at}.onPodConditions`, onPodConditions.length, mostPatterns);
@@ -75,7 +76,7 @@ export function validatePodFailurePolicy(spec: JobSpec, field: string, errors: E
     for (const [place, { type, status }] of onPodConditions.entries()) {
       const pattern = `${at}.onPodConditions[${place}]`;
       invalidAll(errors, `${pattern}.type`, type, qualifiedName(type));
-      requireChoice(status, statuses, `${pattern}.status`, errors);
+      requireListed(status, statuses, `${pattern}.status`, errors);
     }
     const both = onExitCodes !== undefined && onPodConditions.length > 0;
     const none = onExitCodes === undefined && onPodConditions.length === 0;

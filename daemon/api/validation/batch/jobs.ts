@@ -9,7 +9,7 @@ import type { LabelSelector } from '../../../apimachinery/types/meta-v1.ts';
 import { keepSelector, validateCount, validateImmutable } from '../apps/workloads.ts';
 import { validatePodTemplate } from '../core/pod-spec.ts';
 import { validateDomainPath } from '../domain-path.ts';
-import { type Errors, invalid, notSupported, required, tooLong } from '../field-error.ts';
+import { type Errors, invalid, notSupported, required, tooLong, validateChoice } from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
 import { validatePodFailurePolicy, validateSuccessPolicy } from './job-policies.ts';
 
@@ -74,9 +74,7 @@ function validateJobSpec(spec: JobSpec, field: string, errors: Errors): void {
   if (spec.podFailurePolicy !== undefined) validatePodFailurePolicy(spec, `${field}.podFailurePolicy`, errors);
   if (spec.successPolicy !== undefined) validateSuccessPolicy(spec, `${field}.successPolicy`, errors);
   const replacements = spec.podFailurePolicy === undefined ? ['Failed', 'TerminatingOrFailed'] : ['Failed'];
-  if (spec.podReplacementPolicy !== undefined && !replacements.includes(spec.podReplacementPolicy)) {
-    notSupported(errors, `${field}.podReplacementPolicy`, spec.podReplacementPolicy, replacements);
-  }
+  validateChoice(spec.podReplacementPolicy, replacements, `${field}.podReplacementPolicy`, errors);
   validatePodTemplate(spec.template, `${field}.template`, errors);
   const { restartPolicy } = spec.template.spec;
   const at = `${field}.template.spec.restartPolicy`;

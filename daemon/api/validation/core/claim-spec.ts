@@ -6,7 +6,7 @@ import type {
   PersistentVolumeClaimTemplate,
   TypedObjectReference,
 } from '../../../apimachinery/types/core-v1.ts';
-import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import { type Errors, forbidden, invalid, invalidAll, notSupported, required, validateChoice } from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
 import { validateTemplateMetadata } from '../object-meta.ts';
 
@@ -69,9 +69,7 @@ export function validateClaimSpec(spec: ClaimSpec, at: string, errors: Errors): 
   if (spec.storageClassName) {
     invalidAll(errors, `${at}.storageClassName`, spec.storageClassName, dns1123Subdomain(spec.storageClassName));
   }
-  if (spec.volumeMode !== undefined && !volumeModes.includes(spec.volumeMode)) {
-    notSupported(errors, `${at}.volumeMode`, spec.volumeMode, volumeModes);
-  }
+  validateChoice(spec.volumeMode, volumeModes, `${at}.volumeMode`, errors);
   validateDataSources(spec, at, errors);
   const attributes = spec.volumeAttributesClassName;
   if (attributes) invalidAll(errors, `${at}.volumeAttributesClassName`, attributes, dns1123Subdomain(attributes));

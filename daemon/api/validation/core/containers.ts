@@ -15,8 +15,10 @@ import {
   invalidAll,
   notFound,
   notSupported,
+  requireChoice,
   required,
   tooMany,
+  validateRequired,
 } from '../field-error.ts';
 import { validateEnv, validateEnvFrom } from './env.ts';
 import { validateLifecycle, validateProbes } from './probes.ts';
@@ -167,11 +169,9 @@ function validateResizePolicy(
   for (const [index, { resourceName, restartPolicy }] of (policies ?? []).entries()) {
     if (seen.has(resourceName)) duplicate(errors, `${field}[${index}]`, resourceName);
     seen.add(resourceName);
-    if (!resourceName) required(errors, field);
-    else if (!['cpu', 'memory'].includes(resourceName)) notSupported(errors, field, resourceName, ['cpu', 'memory']);
+    requireChoice(resourceName, ['cpu', 'memory'], field, errors);
     const supported = ['NotRequired', 'RestartContainer'];
-    if (!restartPolicy) required(errors, field);
-    else if (!supported.includes(restartPolicy)) notSupported(errors, field, restartPolicy, supported);
+    requireChoice(restartPolicy, supported, field, errors);
     if (neverRestarts && restartPolicy !== 'NotRequired') {
       invalid(errors, field, restartPolicy, "must be 'NotRequired' when `restartPolicy` is 'Never'");
     }
@@ -180,8 +180,7 @@ function validateResizePolicy(
 
 /** Validates the fields that regular, init and ephemeral containers share. */
 function validateCommon(container: Container, field: string, frame: PodFrame, errors: Errors): void {
-  if (!container.name) required(errors, `${field}.name`);
-  else invalidAll(errors, `${field}.name`, container.name, dns1123Label(container.name));
+  validateRequired(container.name, dns1123Label, `${field}.name`, errors);
   if (!container.image) required(errors, `${field}.image`);
   if (!container.terminationMessagePolicy) required(errors, `${field}.terminationMessagePolicy`);
   else if (!messagePolicies.includes(container.terminationMessagePolicy)) {

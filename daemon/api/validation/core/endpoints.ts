@@ -19,6 +19,7 @@ import {
   invalidAll,
   notSupported,
   refuseRepeated,
+  requireChoice,
   required,
   tooMany,
   validateChoice,
@@ -103,8 +104,7 @@ function validateHints(
 export function validateEndpointSlice(slice: EndpointSlice, errors: Errors): void {
   const { addressType } = slice;
   const [endpoints, ports] = [slice.endpoints ?? [], slice.ports ?? []];
-  if (!addressType) required(errors, 'addressType');
-  else if (!addressTypes.includes(addressType)) notSupported(errors, 'addressType', addressType, addressTypes);
+  requireChoice(addressType, addressTypes, 'addressType', errors);
   if (endpoints.length > mostEndpoints) tooMany(errors, 'endpoints', endpoints.length, mostEndpoints);
   for (const [index, endpoint] of endpoints.entries()) {
     const at = `endpoints[${index}]`;

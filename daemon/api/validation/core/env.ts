@@ -13,7 +13,7 @@ import type {
   ObjectFieldSelector,
   ResourceFieldSelector,
 } from '../../../apimachinery/types/core-v1.ts';
-import { type Errors, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import { type Errors, invalid, invalidAll, notSupported, required, validateRequired } from '../field-error.ts';
 
 const envFieldPaths = [
   'metadata.name',
@@ -128,16 +128,13 @@ function validateDivisor({ resource, divisor = '0' }: ResourceFieldSelector, fie
 function validateKeyReference(reference: { name?: string; key: string }, field: string, errors: Errors): void {
   const { name = '' } = reference;
   invalidAll(errors, `${field}.name`, name, dns1123Subdomain(name));
-  if (!reference.key) required(errors, `${field}.key`);
-  else invalidAll(errors, `${field}.key`, reference.key, configMapKey(reference.key));
+  validateRequired(reference.key, configMapKey, `${field}.key`, errors);
 }
 
 /** A variable in a file that an earlier container of the pod has written. */
 function validateFileReference({ key, volumeName, path }: FileKeySelector, field: string, errors: Errors): void {
-  if (!key) required(errors, `${field}.key`);
-  else invalidAll(errors, `${field}.key`, key, envVarName(key));
-  if (!volumeName) required(errors, `${field}.volumeName`);
-  else invalidAll(errors, `${field}.volumeName`, volumeName, dns1123Label(volumeName));
+  validateRequired(key, envVarName, `${field}.key`, errors);
+  validateRequired(volumeName, dns1123Label, `${field}.volumeName`, errors);
   if (!path) required(errors, `${field}.path`);
   else if (path.split('/').includes('..')) invalid(errors, `${field}.path`, path, "must not contain '..'");
 }
@@ -178,8 +175,7 @@ export function validateEnv(env: readonly EnvVar[] | undefined, field: string, e
   if (env === undefined) return;
   for (const [index, { name, value, valueFrom }] of env.entries()) {
     const at = `${field}[${index}]`;
-    if (!name) required(errors, `${at}.name`);
-    else invalidAll(errors, `${at}.name`, name, envVarName(name));
+    validateRequired(name, envVarName, `${at}.name`, errors);
     if (valueFrom !== undefined) validateSource(valueFrom, !!value, `${at}.valueFrom`, errors);
   }
 }
@@ -190,8 +186,7 @@ export function validateEnvFrom(sources: readonly EnvFromSource[] | undefined, f
     if (prefix) invalidAll(errors, `${at}.prefix`, prefix, envVarName(prefix));
     for (const [name, reference] of Object.entries({ configMapRef, secretRef })) {
       if (reference === undefined) continue;
-      if (!reference.name) required(errors, `${at}.${name}.name`);
-      else invalidAll(errors, `${at}.${name}.name`, reference.name, dns1123Subdomain(reference.name));
+      validateRequired(reference.name, dns1123Subdomain, `${at}.${name}.name`, errors);
     }
     if (configMapRef === undefined && secretRef === undefined) {
       invalid(errors, field, '', 'must specify one of: `configMapRef` or `secretRef`');

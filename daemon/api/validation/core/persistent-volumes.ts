@@ -10,6 +10,8 @@ import {
   invalidAll,
   notSupported,
   required,
+  validateChoice,
+  validateRequired,
 } from '../field-error.ts';
 import { unifiedDiff } from '../unified-diff.ts';
 import { validateAccessModes, validateAmounts, validateStorageRequest, volumeModes } from './claim-spec.ts';
@@ -47,8 +49,7 @@ function validateCsi(csi: NonNullable<Spec['csi']>, errors: Errors): void {
       ['namespace', dns1123Label],
     ] as const) {
       const value = csi[secret]![part];
-      if (!value) required(errors, `spec.csi.${secret}.${part}`);
-      else invalidAll(errors, `spec.csi.${secret}.${part}`, value, check(value));
+      validateRequired(value, check, `spec.csi.${secret}.${part}`, errors);
     }
   }
 }
@@ -89,9 +90,7 @@ export function validatePersistentVolume(volume: PersistentVolume, errors: Error
   if (spec.storageClassName) {
     invalidAll(errors, 'spec.storageClassName', spec.storageClassName, dns1123Subdomain(spec.storageClassName));
   }
-  if (spec.volumeMode !== undefined && !volumeModes.includes(spec.volumeMode)) {
-    notSupported(errors, 'spec.volumeMode', spec.volumeMode, volumeModes);
-  }
+  validateChoice(spec.volumeMode, volumeModes, 'spec.volumeMode', errors);
   const attributes = spec.volumeAttributesClassName;
   if (attributes === undefined) return;
   const field = 'spec.volumeAttributesClassName';

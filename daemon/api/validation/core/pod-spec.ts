@@ -14,6 +14,7 @@ import {
   invalidAll,
   notFound,
   notSupported,
+  requireChoice,
   required,
   tooLong,
 } from '../field-error.ts';
@@ -36,11 +37,6 @@ import { validateHostProcess, validateWindowsPod } from './windows.ts';
 const restartPolicies = ['Always', 'OnFailure', 'Never'];
 const dnsPolicies = ['ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None'];
 const noClaims: ReadonlySet<string> = new Set();
-
-function validateEnum(value: string | undefined, supported: readonly string[], field: string, errors: Errors): void {
-  if (!value) required(errors, field);
-  else if (!supported.includes(value)) notSupported(errors, field, value, supported);
-}
 
 function validateDns(spec: PodSpec, field: string, errors: Errors): void {
   const { dnsConfig, dnsPolicy } = spec;
@@ -149,8 +145,8 @@ export function validatePodSpec(spec: PodSpec, field: string, isPod: boolean, er
   }
   validatePodResources(spec, claimNames, `${field}.resources`, errors);
   validateHostNetwork(spec, field, isPod, errors);
-  validateEnum(spec.restartPolicy, restartPolicies, `${field}.restartPolicy`, errors);
-  validateEnum(spec.dnsPolicy, dnsPolicies, `${field}.dnsPolicy`, errors);
+  requireChoice(spec.restartPolicy, restartPolicies, `${field}.restartPolicy`, errors);
+  requireChoice(spec.dnsPolicy, dnsPolicies, `${field}.dnsPolicy`, errors);
   validateLabels(spec.nodeSelector, `${field}.nodeSelector`, errors);
   validatePodSecurityContext(spec, `${field}.securityContext`, errors);
   validateAffinity(spec.affinity, `${field}.affinity`, errors);
@@ -190,7 +186,7 @@ export function validatePodSpec(spec: PodSpec, field: string, isPod: boolean, er
     }
   }
   if (spec.preemptionPolicy !== undefined) {
-    validateEnum(spec.preemptionPolicy, ['PreemptLowerPriority', 'Never'], `${field}.preemptionPolicy`, errors);
+    requireChoice(spec.preemptionPolicy, ['PreemptLowerPriority', 'Never'], `${field}.preemptionPolicy`, errors);
   }
   if (spec.overhead !== undefined) {
     validateResourceRequirements({ limits: spec.overhead }, `${field}.overhead`, errors);

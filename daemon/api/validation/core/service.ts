@@ -20,7 +20,9 @@ import {
   invalidAll,
   notSupported,
   repeatedAt,
+  requireChoice,
   required,
+  validateChoice,
 } from '../field-error.ts';
 import { validateLabels } from '../object-meta.ts';
 import { validateEndpointIp } from './endpoints.ts';
@@ -42,8 +44,7 @@ function validatePort(port: ServicePort, needsName: boolean, names: Set<string>,
     names.add(port.name);
   }
   if (!validPort(port.port)) invalid(errors, `${at}.port`, port.port ?? 0, portMessage);
-  if (!port.protocol) required(errors, `${at}.protocol`);
-  else if (!protocols.includes(port.protocol)) notSupported(errors, `${at}.protocol`, port.protocol, protocols);
+  requireChoice(port.protocol, protocols, `${at}.protocol`, errors);
   validatePortNumberOrName(port.targetPort ?? 0, `${at}.targetPort`, errors);
   if (port.appProtocol !== undefined) {
     invalidAll(errors, `${at}.appProtocol`, port.appProtocol, qualifiedName(port.appProtocol));
@@ -100,9 +101,7 @@ export function validateServiceFamilies({ spec }: Service, errors: Errors, old?:
     if (!ipFamilies.includes(family)) notSupported(errors, `spec.ipFamilies[${index}]`, family, ipFamilies);
     if (repeated.has(index)) duplicate(errors, `spec.ipFamilies[${index}]`, family);
   }
-  if (policy !== undefined && !ipFamilyPolicies.includes(policy)) {
-    notSupported(errors, 'spec.ipFamilyPolicy', policy, ipFamilyPolicies);
-  }
+  validateChoice(policy, ipFamilyPolicies, 'spec.ipFamilyPolicy', errors);
   if (clusterIPs[0] === 'None') {
     if (clusterIPs.length > 1) invalid(errors, field, clusterIPs, "'None' must be the first and only value");
     return;
@@ -139,10 +138,7 @@ function validateExternalName({ spec }: Service, errors: Errors): void {
 function validateTraffic(service: Service, errors: Errors): void {
   const { spec } = service;
   if (isExternallyReachable(service)) {
-    if (!spec.externalTrafficPolicy) required(errors, 'spec.externalTrafficPolicy');
-    else if (!trafficPolicies.includes(spec.externalTrafficPolicy)) {
-      notSupported(errors, 'spec.externalTrafficPolicy', spec.externalTrafficPolicy, trafficPolicies);
-    }
+    requireChoice(spec.externalTrafficPolicy, trafficPolicies, 'spec.externalTrafficPolicy', errors);
   } else if (spec.externalTrafficPolicy) {
     invalid(
       errors,
@@ -159,9 +155,7 @@ function validateTraffic(service: Service, errors: Errors): void {
       "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'",
     );
   }
-  if (spec.internalTrafficPolicy !== undefined && !trafficPolicies.includes(spec.internalTrafficPolicy)) {
-    notSupported(errors, 'spec.internalTrafficPolicy', spec.internalTrafficPolicy, trafficPolicies);
-  }
+  validateChoice(spec.internalTrafficPolicy, trafficPolicies, 'spec.internalTrafficPolicy', errors);
   if (spec.type === 'LoadBalancer') {
     if (spec.loadBalancerClass !== undefined) {
       invalidAll(errors, 'spec.loadBalancerClass', spec.loadBalancerClass, qualifiedName(spec.loadBalancerClass));
@@ -175,9 +169,7 @@ function validateTraffic(service: Service, errors: Errors): void {
     }
   }
   const distribution = spec.trafficDistribution;
-  if (distribution !== undefined && !distributions.includes(distribution)) {
-    notSupported(errors, 'spec.trafficDistribution', distribution, distributions);
-  }
+  validateChoice(distribution, distributions, 'spec.trafficDistribution', errors);
 }
 
 const rangesAnnotation = 'service.beta.kubernetes.io/load-balancer-source-ranges';
@@ -222,10 +214,7 @@ export function validateService(service: Service, errors: Errors, old?: Service)
 
   validatePorts(service, headless, errors);
   validateLabels(spec.selector, 'spec.selector', errors);
-  if (!spec.sessionAffinity) required(errors, 'spec.sessionAffinity');
-  else if (!['ClientIP', 'None'].includes(spec.sessionAffinity)) {
-    notSupported(errors, 'spec.sessionAffinity', spec.sessionAffinity, ['ClientIP', 'None']);
-  }
+  requireChoice(spec.sessionAffinity, ['ClientIP', 'None'], 'spec.sessionAffinity', errors);
   const timeout = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   if (spec.sessionAffinity === 'ClientIP' && timeout !== undefined && (timeout <= 0 || timeout > mostAffinitySeconds)) {
     invalid(
@@ -241,8 +230,7 @@ export function validateService(service: Service, errors: Errors, old?: Service)
     invalidAll(errors, `spec.externalIPs[${index}]`, ip, problems);
     if (problems.length === 0) validateEndpointIp(ip, `spec.externalIPs[${index}]`, errors);
   }
-  if (!spec.type) required(errors, 'spec.type');
-  else if (!types.includes(spec.type)) notSupported(errors, 'spec.type', spec.type, types);
+  requireChoice(spec.type, types, 'spec.type', errors);
   validateSourceRanges(service, old, errors);
   validateTraffic(service, errors);
 }

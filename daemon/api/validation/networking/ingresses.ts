@@ -20,6 +20,7 @@ import {
   notSupported,
   required,
   tooLong,
+  validateRequired,
 } from '../field-error.ts';
 
 const pathTypes = ['Exact', 'ImplementationSpecific', 'Prefix'];
@@ -36,13 +37,11 @@ function validateBackend(backend: IngressBackend, field: string, errors: Errors)
     if (typeof apiGroup === 'string') invalidAll(errors, `${at}.apiGroup`, apiGroup, dns1123Subdomain(apiGroup));
     for (const name of ['kind', 'name'] as const) {
       const value = resource[name];
-      if (!value) required(errors, `${at}.${name}`);
-      else invalidAll(errors, `${at}.${name}`, value, pathSegment(value));
+      validateRequired(value, pathSegment, `${at}.${name}`, errors);
     }
   } else if (service === undefined) invalid(errors, field, '', 'resource or service backend is required');
   else {
-    if (!service.name) required(errors, `${field}.service.name`);
-    else invalidAll(errors, `${field}.service.name`, service.name, dns1123Label(service.name));
+    validateRequired(service.name, dns1123Label, `${field}.service.name`, errors);
     const { name, number } = service.port ?? {};
     if (name && number) invalid(errors, field, '', 'cannot set both port name & port number');
     else if (name) invalidAll(errors, `${field}.service.port.name`, name, portName(name));
@@ -146,8 +145,7 @@ export function validateIngressClass({ spec }: IngressClass, errors: Errors): vo
   if (apiGroup !== undefined) invalidAll(errors, 'spec.parameters.apiGroup', apiGroup, dns1123Subdomain(apiGroup));
   for (const name of ['kind', 'name'] as const) {
     const value = parameters[name];
-    if (!value) required(errors, `spec.parameters.${name}`);
-    else invalidAll(errors, `spec.parameters.${name}`, value, pathSegment(value));
+    validateRequired(value, pathSegment, `spec.parameters.${name}`, errors);
   }
   if (!['Cluster', 'Namespace'].includes(parameters.scope ?? '')) {
     notSupported(errors, 'spec.parameters.scope', parameters.scope, ['Cluster', 'Namespace']);

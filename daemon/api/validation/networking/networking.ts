@@ -24,6 +24,7 @@ import {
   invalidAll,
   notSupported,
   required,
+  validateChoice,
   validateOptional,
 } from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
@@ -59,9 +60,7 @@ function validatePeer(peer: NetworkPolicyPeer, field: string, known: ReadonlySet
 }
 
 function validatePolicyPort({ port, endPort, protocol }: NetworkPolicyPort, field: string, errors: Errors): void {
-  if (protocol !== undefined && !['TCP', 'UDP', 'SCTP'].includes(protocol)) {
-    notSupported(errors, `${field}.protocol`, protocol, ['TCP', 'UDP', 'SCTP']);
-  }
+  validateChoice(protocol, ['TCP', 'UDP', 'SCTP'], `${field}.protocol`, errors);
   if (typeof port === 'string') {
     if (endPort !== undefined)
       invalid(errors, `${field}.endPort`, endPort, 'may not be specified when `port` is non-numeric');

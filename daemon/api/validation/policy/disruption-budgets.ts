@@ -2,7 +2,7 @@ import { notNegative } from '../../../apimachinery/name-syntax.ts';
 import type { PodDisruptionBudget } from '../../../apimachinery/types/policy-v1.ts';
 import { validatePodCount } from '../apps/workloads.ts';
 import { validateConditions } from '../conditions.ts';
-import { type Errors, invalid, notSupported } from '../field-error.ts';
+import { type Errors, invalid, validateChoice } from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
 import { shownBudget } from '../server-form.ts';
 
@@ -28,7 +28,5 @@ export function validateDisruptionBudget({ spec }: PodDisruptionBudget, errors: 
   validatePodCount(maxUnavailable, 'spec.maxUnavailable', errors);
   validateLabelSelector(selector, 'spec.selector', errors);
   const policies = ['AlwaysAllow', 'IfHealthyBudget'];
-  if (unhealthyPodEvictionPolicy !== undefined && !policies.includes(unhealthyPodEvictionPolicy)) {
-    notSupported(errors, 'spec.unhealthyPodEvictionPolicy', unhealthyPodEvictionPolicy, policies);
-  }
+  validateChoice(unhealthyPodEvictionPolicy, policies, 'spec.unhealthyPodEvictionPolicy', errors);
 }

@@ -7,7 +7,7 @@ import type {
   Role,
   RoleBinding,
 } from '../../../apimachinery/types/rbac-v1.ts';
-import { type Errors, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import { type Errors, invalid, invalidAll, notSupported, required, validateRequired } from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
 import { shownRole } from '../server-form.ts';
 
@@ -55,8 +55,7 @@ function validateBinding(binding: RoleBinding | ClusterRoleBinding, kinds: reado
   const { roleRef, subjects = [] } = binding;
   if (roleRef.apiGroup !== rbacGroup) notSupported(errors, 'roleRef.apiGroup', roleRef.apiGroup, [rbacGroup]);
   if (!kinds.includes(roleRef.kind)) notSupported(errors, 'roleRef.kind', roleRef.kind ?? '', kinds);
-  if (!roleRef.name) required(errors, 'roleRef.name');
-  else invalidAll(errors, 'roleRef.name', roleRef.name, pathSegment(roleRef.name));
+  validateRequired(roleRef.name, pathSegment, 'roleRef.name', errors);
   for (const [index, { kind, name, namespace, apiGroup = '' }] of subjects.entries()) {
     const at = `subjects[${index}]`;
     if (!name) required(errors, `${at}.name`);

@@ -16,7 +16,7 @@ import {
   forbidden,
   invalid,
   invalidAll,
-  notSupported,
+  requireChoice,
   required,
   tooLong,
   tooMany,
@@ -65,8 +65,7 @@ function validateAllocation(allocation: AllocationResult, claim: DeviceClaim, er
     `${field}.devices.config`,
     errors,
     ({ source, requests, opaque }, at) => {
-      if (!source) required(errors, `${at}.source`);
-      else if (!sources.includes(source)) notSupported(errors, `${at}.source`, source, sources);
+      requireChoice(source, sources, `${at}.source`, errors);
       validateList(requests, mostItems, `${at}.requests`, errors, validateName, (name) => name);
       validateOpaque(opaque, `${at}.opaque`, errors);
     },

@@ -6,8 +6,8 @@ import {
   type Errors,
   invalid,
   invalidAll,
-  notSupported,
   repeatedAt,
+  requireChoice,
   required,
   tooMany,
 } from '../field-error.ts';
@@ -22,8 +22,7 @@ const effects = ['NoExecute', 'NoSchedule', 'None'];
 export function validateTaint({ key = '', value = '', effect }: DeviceTaint, field: string, errors: Errors): void {
   invalidAll(errors, `${field}.key`, key, labelKeyErrors(key));
   if (value !== '') invalidAll(errors, `${field}.value`, value, labelValueErrors(value));
-  if (!effect) required(errors, `${field}.effect`);
-  else if (!effects.includes(effect)) notSupported(errors, `${field}.effect`, effect, effects);
+  requireChoice(effect, effects, `${field}.effect`, errors);
 }
 
 function validateCounters(name: string, nameField: string, counters: object, field: string, errors: Errors): void {

@@ -27,6 +27,7 @@ import {
   required,
   tooLong,
   tooMany,
+  validateRequired,
 } from '../field-error.ts';
 import { validateTemplateMetadata } from '../object-meta.ts';
 
@@ -119,8 +120,7 @@ export function validateToleration(toleration: DeviceToleration, field: string, 
 /** Validates a request for devices of one class. */
 function validateWanted(wanted: ExactDeviceRequest | DeviceSubRequest, field: string, errors: Errors): void {
   const { deviceClassName, allocationMode = '', count = 0 } = wanted;
-  if (!deviceClassName) required(errors, `${field}.deviceClassName`);
-  else invalidAll(errors, `${field}.deviceClassName`, deviceClassName, dns1123Subdomain(deviceClassName));
+  validateRequired(deviceClassName, dns1123Subdomain, `${field}.deviceClassName`, errors);
   validateSelectors(wanted.selectors, `${field}.selectors`, errors);
   if (allocationMode === 'ExactCount') {
     if (count <= 0) invalid(errors, `${field}.count`, count, aboveZero);
