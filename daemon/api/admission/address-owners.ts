@@ -1,5 +1,6 @@
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
-import type { Endpoints, Node, Service } from '../../apimachinery/types/core-v1.ts';
+import type { Node, Service } from '../../apimachinery/types/core-v1.ts';
+import { endpoints, nodes, services } from '../../apimachinery/types/resources.ts';
 import { AddressPool } from '../../lib/address-pool.ts';
 import { isGlobalUnicast } from '../../lib/global-unicast.ts';
 import { cidrsContain, isIpv6, unmappedIp } from '../../lib/ip.ts';
@@ -41,19 +42,10 @@ interface Question {
   readonly registry: Registry;
 }
 
-const list = <T>(registry: Registry, resource: string): T[] =>
-  registry.hub
-    .cacheOf(registry.require('', 'v1', resource))
-    .list('')
-    .map(({ object }) => object as T);
-
 const canonicalIps = new WeakMap<Node, readonly string[]>();
 
-function hasAddress(node: Node, address: string): boolean {
-  const ips = canonicalIps.get(node) ?? internalIpsOf(node).map(unmappedIp);
-  canonicalIps.set(node, ips);
-  return ips.includes(address);
-}
+const hasAddress = (node: Node, address: string): boolean =>
+  canonicalIps.getOrInsertComputed(node, () => internalIpsOf(node).map(unmappedIp)).includes(address);
 
 /**
  * Each function checks for one kind of owner of an address, and says which proofs let a node report the address anyway.
@@ -73,7 +65,7 @@ const finders: readonly ((question: Question) => AddressOwner | false)[] = [
     const isGiven = ({ status }: Service): boolean =>
       status?.loadBalancer?.ingress?.some(({ ip = '' }) => unmappedIp(ip) === address) ?? false;
     // The load balancer pool skips nodes' addresses within a range, so a node may take an address that no Service has.
-    const isNeeded = pool.listsAlone(address) || list<Service>(registry, 'services').some(isGiven);
+    const isNeeded = pool.listsAlone(address) || registry.allCached(services).some(isGiven);
     // A node cannot prove that an IPv6 address is its own, so it may report one from the pool without
     // proof unless the pool needs it.
     if (!isNeeded && isIpv6(address)) return false;
@@ -81,23 +73,16 @@ const finders: readonly ((question: Question) => AddressOwner | false)[] = [
   },
 
   ({ address, asking, registry }) => {
-    const holder = list<Node>(registry, 'nodes').find(
-      (node) => node.metadata.name !== asking && hasAddress(node, address),
-    );
+    const holder = registry.allCached(nodes).find((node) => node.metadata.name !== asking && hasAddress(node, address));
     if (holder === undefined) return false;
     const addresses = internalIpsOf(holder).map(unmappedIp);
     return { description: `that of the node ${holder.metadata.name}`, yieldsTo: ['certificate'], addresses };
   },
 
   ({ address, registry }) => {
-    const stored = registry.objects.cached(registry.require('', 'v1', 'endpoints'), 'default/kubernetes');
-    const servers = (stored?.object as Endpoints | undefined)?.subsets?.flatMap(({ addresses = [] }) => addresses);
-    return (
-      (servers ?? []).some(({ ip }) => ip === address) && {
-        description: "a server's",
-        yieldsTo: ['certificate'],
-      }
-    );
+    const subsets = registry.cached(endpoints, 'default/kubernetes')?.subsets ?? [];
+    const servers = subsets.flatMap(({ addresses = [] }) => addresses);
+    return servers.some(({ ip }) => ip === address) && { description: "a server's", yieldsTo: ['certificate'] };
   },
 
   // A certificate is accepted here, because a host's network may overlap the Service or pod range. Balsa

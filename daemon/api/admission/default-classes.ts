@@ -1,16 +1,10 @@
 import { defaultClassName, defaultStorageClassAnnotations } from '../../apimachinery/default-class.ts';
-import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
+import { ingressclasses, storageclasses } from '../../apimachinery/types/resources.ts';
 import { namesClass } from '../../apimachinery/volume-match.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin } from './admission.ts';
-
-export const classesOf = (registry: Registry, group: string, resource: string): KubernetesObject[] =>
-  registry.hub
-    .cacheOf(registry.require(group, 'v1', resource))
-    .list('')
-    .map(({ object }) => object);
 
 /** A claim that names no storage class gets the default one. */
 export function defaultStorageClass(registry: () => Registry): AdmissionPlugin {
@@ -21,10 +15,7 @@ export function defaultStorageClass(registry: () => Registry): AdmissionPlugin {
     admit({ object }) {
       const claim = object as PersistentVolumeClaim;
       if (claim.spec === undefined || namesClass(claim)) return;
-      const found = defaultClassName(
-        classesOf(registry(), 'storage.k8s.io', 'storageclasses'),
-        defaultStorageClassAnnotations,
-      );
+      const found = defaultClassName(registry().allCached(storageclasses), defaultStorageClassAnnotations);
       if (found !== undefined) claim.spec.storageClassName = found;
     },
   };
@@ -40,7 +31,7 @@ export function defaultIngressClass(registry: () => Registry): AdmissionPlugin {
       const ingress = object as Ingress;
       if (ingress.spec?.ingressClassName !== undefined) return;
       if (ingress.metadata?.annotations?.['kubernetes.io/ingress.class'] !== undefined) return;
-      const found = defaultClassName(classesOf(registry(), 'networking.k8s.io', 'ingressclasses'), [
+      const found = defaultClassName(registry().allCached(ingressclasses), [
         'ingressclass.kubernetes.io/is-default-class',
       ]);
       if (found !== undefined) ingress.spec = { ...ingress.spec, ingressClassName: found };

@@ -2,13 +2,13 @@ import { allowsOnlyDnsPods, dnsEgressAdvice } from '../../apimachinery/balsa/dns
 import { isOwnDnsService } from '../../apimachinery/balsa/dns-service.ts';
 import type { Service } from '../../apimachinery/types/core-v1.ts';
 import type { NetworkPolicy } from '../../apimachinery/types/networking-v1.ts';
+import { networkpolicies, services } from '../../apimachinery/types/resources.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin } from './admission.ts';
 
 /** Undefined if another DNS, such as CoreDNS, has the Service. */
 function ownDnsAddress(registry: Registry): string | undefined {
-  const stored = registry.objects.cached(registry.require('', 'v1', 'services'), 'kube-system/kube-dns');
-  const service = stored?.object as Service | undefined;
+  const service = registry.cached(services, 'kube-system/kube-dns');
   return service && isOwnDnsService(service) ? service.spec.clusterIP : undefined;
 }
 
@@ -28,10 +28,7 @@ export function dnsPodWarnings(registry: () => Registry, hasOtherPolicyEngine: b
         return;
       }
 
-      const others = registry()
-        .hub.cacheOf(row)
-        .list(namespace)
-        .map((stored) => stored.object as NetworkPolicy);
+      const others = registry().allCached(networkpolicies, namespace);
       if (allowsOnlyDnsPods(object as NetworkPolicy, others, address))
         warn(
           `spec.egress: Balsa's DNS has no pods, so under Calico or Cilium a selector does not allow DNS: ${dnsEgressAdvice(address)}`,

@@ -7,6 +7,7 @@ import type {
   PersistentVolumeClaim,
   Pod,
 } from '../../apimachinery/types/core-v1.ts';
+import { limitranges } from '../../apimachinery/types/resources.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal } from './admission.ts';
@@ -19,23 +20,19 @@ interface Amounts {
 
 /** The limit ranges of a namespace: what containers get that ask for nothing, and what they may ask for. */
 export function limitRanger(registry: () => Registry): AdmissionPlugin {
-  const ranges = (namespace: string): LimitRange[] =>
-    registry()
-      .hub.cacheOf(registry().require('', 'v1', 'limitranges'))
-      .list(namespace)
-      .map(({ object }) => object as LimitRange);
   return {
     name: 'LimitRanger',
     operations: ['CREATE', 'UPDATE'],
     resources: ['pods', 'persistentvolumeclaims'],
     admit(request) {
       if (request.row.handle.resource !== 'pods' || !isLimited(request)) return;
-      for (const range of ranges(request.namespace)) applyDefaults(request.object as Pod, range);
+      for (const range of registry().allCached(limitranges, request.namespace))
+        applyDefaults(request.object as Pod, range);
     },
     validate(request) {
       if (!isLimited(request)) return;
       const { object, old } = request;
-      for (const range of ranges(request.namespace)) {
+      for (const range of registry().allCached(limitranges, request.namespace)) {
         const problems =
           request.row.handle.resource === 'pods'
             ? podProblems(range, object as Pod, old as Pod | undefined)

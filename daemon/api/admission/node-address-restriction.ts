@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import { publicKeyAnnotation } from '../../apimachinery/balsa/network-encryption.ts';
 import { internalIpsOf, nodeIpsAnnotation, podCidrsOf } from '../../apimachinery/node-addresses.ts';
 import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
 import { canonicalIp, cidrsContain, unmappedIp } from '../../lib/ip.ts';
 import { clientAddressOf } from '../../transport/client-address.ts';
 import { nodeNameOf } from '../authorization/node.ts';
@@ -103,15 +104,14 @@ function proofsOf(address: string, socket: TLSSocket): Record<AddressProof, bool
 function keyProblem(node: Node, old: Node, { registry }: Writer): string | undefined {
   const key = node.metadata.annotations?.[publicKeyAnnotation];
   if (!key || key === old.metadata.annotations?.[publicKeyAnnotation]) return undefined;
-  const holder = registry.hub
-    .cacheOf(registry.require('', 'v1', 'nodes'))
-    .list('')
+  const holder = registry
+    .allCached(nodes)
     .find(
-      ({ name, object }) => name !== node.metadata.name && object.metadata?.annotations?.[publicKeyAnnotation] === key,
+      ({ metadata }) => metadata.name !== node.metadata.name && metadata.annotations?.[publicKeyAnnotation] === key,
     );
   return (
     holder &&
-    `is not allowed to report the WireGuard key of the node ${holder.name}: delete cni/wireguard.key in the data directory`
+    `is not allowed to report the WireGuard key of the node ${holder.metadata.name}: delete cni/wireguard.key in the data directory`
   );
 }
 
@@ -124,7 +124,7 @@ function podProblem(pod: Pod, old: Pod | undefined, writer: Writer): string | un
     const refused = `is not allowed to give a pod the address ${ip}`;
     if (!isPlainIp(ip)) return refused;
     const address = canonicalIp(ip);
-    const node = (registry.objects.cached(registry.require('', 'v1', 'nodes'), name)?.object ?? {}) as Node;
+    const node = (registry.cached(nodes, name) ?? {}) as Node;
     if (pod.spec?.hostNetwork === true && internalIpsOf(node).map(canonicalIp).includes(address)) continue;
     if (pod.spec?.hostNetwork !== true && cluster.podCidr !== undefined) {
       if (cidrsContain(podCidrsOf(node), address)) continue;

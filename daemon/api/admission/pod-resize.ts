@@ -1,6 +1,7 @@
 import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
 import { specAmounts, withOverhead } from '../../apimachinery/quota-usage.ts';
-import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type AdmissionPlugin, refusal } from './admission.ts';
 
@@ -15,8 +16,7 @@ export function podResizeValidator(registry: () => Registry): AdmissionPlugin {
       if (request.subresource !== 'resize') return;
       const pod = request.object as Pod;
       if (pod.metadata.generation === request.old?.metadata?.generation) return;
-      const nodes = registry().hub.cacheOf(registry().require('', 'v1', 'nodes'));
-      const allocatable = (nodes.get(pod.spec.nodeName ?? '')?.object as Node | undefined)?.status?.allocatable;
+      const allocatable = registry().cached(nodes, pod.spec.nodeName ?? '')?.status?.allocatable;
       if (allocatable === undefined) return;
       const requests = withOverhead(specAmounts(pod.spec, 'requests'), pod, 'requests');
       const shortages = Object.entries({ cpu: milliOf, memory: unitsOf }).flatMap(([name, measure]) => {

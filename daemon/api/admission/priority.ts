@@ -1,4 +1,5 @@
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { priorityclasses } from '../../apimachinery/types/resources.ts';
 import type { PriorityClass } from '../../apimachinery/types/scheduling-v1.ts';
 import type { Registry } from '../registry/registry.ts';
 import { setOrDelete } from '../resources/status-separation.ts';
@@ -57,10 +58,8 @@ export function priority(registry: () => Registry): AdmissionPlugin {
 
 /** The lowest, should there be several. */
 function defaultClass(registry: Registry): PriorityClass | undefined {
-  return registry.hub
-    .cacheOf(registry.require('scheduling.k8s.io', 'v1', 'priorityclasses'))
-    .list('')
-    .map((stored) => stored.object as PriorityClass)
+  return registry
+    .allCached(priorityclasses)
     .filter((candidate) => candidate.globalDefault)
     .sort((a, b) => (a.value ?? 0) - (b.value ?? 0))[0];
 }

@@ -1,7 +1,7 @@
 import type { Identity } from '../../apimachinery/identity.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
-import type { ClusterRole, ClusterRoleBinding, PolicyRule, RoleRef } from '../../apimachinery/types/rbac-v1.ts';
+import type { ClusterRole, ClusterRoleBinding, PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { uncovered } from '../authorization/policy-rule.ts';
 import type { RbacAuthorizer } from '../authorization/rbac.ts';
@@ -32,7 +32,7 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
       if (old !== undefined && isOnlyCollected(object!, old)) return;
       if (row.handle.resource === 'roles' || row.handle.resource === 'clusterroles') {
         // A creation has no name in its path, so a permission for certain names does not cover it.
-        if (await may(request, 'escalate', old === undefined ? '' : request.name)) return;
+        if (await may(request, 'escalate', row.handle.resource, old === undefined ? '' : request.name)) return;
         check(request, (object as ClusterRole).rules ?? [], namespace);
         // Selectors can gather the rules of any role.
         const gathers = [object, old].some((role) => (role as ClusterRole | undefined)?.aggregationRule !== undefined);
@@ -42,7 +42,7 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
         return;
       }
       const { roleRef } = object as ClusterRoleBinding;
-      if (await mayBind(request, roleRef, namespace)) return;
+      if (await may(request, 'bind', roleRef.kind === 'ClusterRole' ? 'clusterroles' : 'roles', roleRef.name)) return;
       const rules = rbac().rulesOf(roleRef, namespace);
       if (rules === undefined) throw notFound(row.handle, roleRef.name);
       check(request, rules, namespace);
@@ -55,21 +55,16 @@ export function rbacEscalation(rbac: () => RbacAuthorizer, authorizer: () => Aut
     if (missing.length > 0) refuse(request, request.identity, missing);
   }
 
-  function may({ identity, row, namespace }: AdmissionRequest, verb: string, name: string): Promise<boolean> {
-    const { resource } = row.handle;
+  function may(
+    { identity, namespace }: AdmissionRequest,
+    verb: string,
+    resource: string,
+    name: string,
+  ): Promise<boolean> {
     return authorizer().allows({
       identity,
       verb,
       resource: { group, version: 'v1', resource, subresource: '', namespace, name },
-    });
-  }
-
-  function mayBind({ identity }: AdmissionRequest, roleRef: RoleRef, namespace: string): Promise<boolean> {
-    const resource = roleRef.kind === 'ClusterRole' ? 'clusterroles' : 'roles';
-    return authorizer().allows({
-      identity,
-      verb: 'bind',
-      resource: { group, version: 'v1', resource, subresource: '', namespace, name: roleRef.name },
     });
   }
 }

@@ -3,6 +3,7 @@ import { parseQuantity, type Quantity, zeroQuantity } from '../../apimachinery/q
 import { hasPodResources, inScope, isAbout, type Usage, usageOf } from '../../apimachinery/quota-usage.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
+import { pods } from '../../apimachinery/types/resources.ts';
 import { KeyedMutex } from '../../lib/mutex.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
@@ -40,7 +41,7 @@ export function resourceQuota(registry: () => Registry, self: WriteRequest): Adm
       const found = registry().hub.cacheOf(quotas).list(namespace);
       if (found.length === 0) return;
 
-      const neighbours = (): Pod[] => cachedPods(registry(), namespace);
+      const neighbours = (): Pod[] => registry().allCached(pods, namespace);
       if (target === 'pods' && operation === 'UPDATE') {
         const all = found.map(({ object }) => object as ResourceQuota);
         const problem = whyHoldStays(request.object as Pod, request.old as Pod, all, neighbours);
@@ -64,11 +65,6 @@ export function resourceQuota(registry: () => Registry, self: WriteRequest): Adm
       });
     },
   };
-}
-
-function cachedPods(registry: Registry, namespace: string): Pod[] {
-  const cache = registry.hub.cacheOf(registry.require('', 'v1', 'pods'));
-  return cache.list(namespace).map(({ object }) => object as Pod);
 }
 
 /** Names that the quota limits and that speak of the resource. */

@@ -70,9 +70,7 @@ class RouteLedger {
   }
 
   #usageOfStored(resource: string, stored: StoredObject): Usage {
-    const usage = this.#ofStored.get(stored) ?? usageOf(resource, stored.object);
-    this.#ofStored.set(stored, usage);
-    return usage;
+    return this.#ofStored.getOrInsertComputed(stored, () => usageOf(resource, stored.object));
   }
 
   /** Undefined while the resource's CRD is not installed. */

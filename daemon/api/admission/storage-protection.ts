@@ -1,6 +1,6 @@
 import { tryParseQuantity, zeroQuantity } from '../../apimachinery/quantity.ts';
 import type { PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+import { storageclasses } from '../../apimachinery/types/resources.ts';
 import type { Registry } from '../registry/registry.ts';
 import { forbidden, qualifiedResource } from '../status-errors.ts';
 import type { AdmissionPlugin } from './admission.ts';
@@ -43,9 +43,7 @@ export function claimResize(registry: () => Registry): AdmissionPlugin {
       }
       const className =
         claim.metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? claim.spec.storageClassName ?? '';
-      const classes = registry().require('storage.k8s.io', 'v1', 'storageclasses');
-      const found = registry().objects.cached(classes, className)?.object as StorageClass | undefined;
-      if (found?.allowVolumeExpansion === true) return;
+      if (registry().cached(storageclasses, className)?.allowVolumeExpansion === true) return;
       throw forbidden(
         row.handle,
         name,

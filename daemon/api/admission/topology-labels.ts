@@ -1,4 +1,5 @@
 import type { Binding, Pod } from '../../apimachinery/types/core-v1.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin } from './admission.ts';
 
@@ -20,8 +21,7 @@ export function topologyLabels(registry: () => Registry): AdmissionPlugin {
       // A binding's labels become its pod's.
       const nodeName = 'target' in subject ? subject.target.name : (subject as Pod).spec?.nodeName;
       if (!nodeName) return;
-      const nodes = registry().hub.cacheOf(registry().require('', 'v1', 'nodes'));
-      const labels = nodes.get(nodeName)?.object.metadata?.labels ?? {};
+      const labels = registry().cached(nodes, nodeName)?.metadata.labels ?? {};
       const own = copied.filter((name) => labels[name] !== undefined);
       if (own.length === 0) return;
       subject.metadata ??= {};

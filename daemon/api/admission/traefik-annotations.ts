@@ -1,10 +1,10 @@
 import { isTraefiksClass } from '../../apimachinery/balsa/traefik.ts';
 import { traefikAdvice, traefikAnnotationsOf } from '../../apimachinery/balsa/traefik-annotations.ts';
 import { isOurClass, isOurs } from '../../apimachinery/ingress-class.ts';
-import type { Ingress, IngressClass } from '../../apimachinery/types/networking-v1.ts';
+import type { Ingress } from '../../apimachinery/types/networking-v1.ts';
+import { ingressclasses } from '../../apimachinery/types/resources.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { AdmissionPlugin } from './admission.ts';
-import { classesOf } from './default-classes.ts';
 
 /** Warns of Traefik's annotations on an Ingress or Service that the built-in proxy would serve without them. Refuses nothing. */
 export function traefikAnnotationWarnings(registry: () => Registry): AdmissionPlugin {
@@ -17,7 +17,7 @@ export function traefikAnnotationWarnings(registry: () => Registry): AdmissionPl
       const kind = row.handle.kind === 'Service' ? 'Service' : 'Ingress';
       const keys = traefikAnnotationsOf(kind, object).flatMap(({ key, isHonoured }) => (isHonoured ? [] : key));
       if (keys.length === 0) return;
-      const classes = classesOf(registry(), 'networking.k8s.io', 'ingressclasses') as IngressClass[];
+      const classes = registry().allCached(ingressclasses);
       const isServedHere =
         kind === 'Ingress'
           ? isOurs(object as Ingress, classes)

@@ -9,9 +9,9 @@ import {
 } from '../../apimachinery/balsa/traefik.ts';
 import { nginxPrefix } from '../../apimachinery/ingress-class.ts';
 import type { Ingress, IngressClass } from '../../apimachinery/types/networking-v1.ts';
+import { ingressclasses } from '../../apimachinery/types/resources.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
-import { classesOf } from './default-classes.ts';
 
 export interface TraefikOptions {
   /** `--ingress-controller` is `traefik`. */
@@ -52,7 +52,7 @@ export function traefikObjects(registry: () => Registry, options: TraefikOptions
     async validate(request) {
       const { object, namespace, name, subresource, warn } = request;
       if (subresource !== '') return;
-      const classes = classesOf(registry(), 'networking.k8s.io', 'ingressclasses') as IngressClass[];
+      const classes = registry().allCached(ingressclasses);
       if (request.row.handle.resource === 'ingresses') return checkIngress(request, classes, options);
       if (options.isChosen) return;
       if (object?.kind !== helmchartconfigs.kind) {

@@ -1,6 +1,5 @@
 import type { APIServiceCondition, APIServiceSpec } from '../../apimachinery/types/apiregistration-v1.ts';
-import type { Service } from '../../apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import { endpointslices, services } from '../../apimachinery/types/resources.ts';
 import type { Dialer } from '../../transport/http/dialer.ts';
 import type { Egress } from '../egress/egress.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -26,8 +25,7 @@ export type Unavailable = Pick<APIServiceCondition, 'reason' | 'message'>;
 /** The Service of an APIService as a target, or why it is none. */
 export function targetOf(registry: Registry, egress: Egress, spec: APIServiceSpec): ExtensionTarget | Unavailable {
   const { name = '', namespace = '', port = 443 } = spec.service ?? {};
-  const services = registry.hub.cacheOf(registry.require('', 'v1', 'services'));
-  const service = services.get(`${namespace}/${name}`)?.object as Service | undefined;
+  const service = registry.cached(services, `${namespace}/${name}`);
   const about = `service/${name} in ${JSON.stringify(namespace)}`;
   if (service === undefined) return { reason: 'ServiceNotFound', message: `${about} is not present` };
   const servername = `${name}.${namespace}.svc`;
@@ -36,10 +34,8 @@ export function targetOf(registry: Registry, egress: Egress, spec: APIServiceSpe
   if (chosen === undefined) {
     return { reason: 'ServicePortError', message: `${about} is not listening on port ${port}` };
   }
-  const slices = registry.hub
-    .cacheOf(registry.require('discovery.k8s.io', 'v1', 'endpointslices'))
-    .list(namespace)
-    .map((stored) => stored.object as EndpointSlice)
+  const slices = registry
+    .allCached(endpointslices, namespace)
     .filter((slice) => slice.metadata?.labels?.['kubernetes.io/service-name'] === name);
   if (slices.length === 0) {
     return { reason: 'EndpointsNotFound', message: `cannot find endpointslices for ${about}` };

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isJsonObject, type JsonObject } from '../customresources/json-schema.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { encodeEntries } from '../openapi/document-encoding.ts';
 import { protobufEncoding } from '../openapi/document-protobuf.ts';
 import type { ForeignDocuments } from '../openapi/openapi.ts';
@@ -11,12 +11,12 @@ async function readJson(get: Get, path: string): Promise<JsonObject | undefined>
   const { code, text } = await get(path);
   if (code !== 200) return undefined;
   const value: unknown = JSON.parse(text);
-  return isJsonObject(value) ? value : undefined;
+  return isObject(value) ? value : undefined;
 }
 
 const objectIn = (value: JsonObject | undefined, name: string): JsonObject => {
   const found = value?.[name];
-  return isJsonObject(found) ? found : {};
+  return isObject(found) ? found : {};
 };
 
 /** Extracts one group version from an OpenAPI v2 document, which covers a whole server. */

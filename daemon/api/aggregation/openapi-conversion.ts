@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from '../customresources/json-schema.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 
 /** The fields of an OpenAPI v2 parameter that v3 keeps in the parameter's schema. */
 const schemaFields: ReadonlySet<string> = new Set([
@@ -17,7 +17,7 @@ const anyType = ['*/*'];
 /** References to definitions as v3 has them; all else as it is. */
 function withReferences(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withReferences);
-  if (!isJsonObject(value)) return value;
+  if (!isObject(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, item]) => [
       name,
@@ -28,7 +28,7 @@ function withReferences(value: unknown): unknown {
   );
 }
 
-const objectsIn = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isJsonObject) : []);
+const objectsIn = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isObject) : []);
 const typesIn = (value: unknown): unknown[] => (Array.isArray(value) && value.length > 0 ? value : anyType);
 
 const contentOf = (types: unknown, schema: unknown): JsonObject =>
@@ -47,8 +47,8 @@ function operationOf(operation: JsonObject): JsonObject {
   const given = objectsIn(parameters);
   const body = given.find((parameter) => parameter['in'] === 'body');
   const others = given.filter((parameter) => parameter !== body).map(parameterOf);
-  const answers = Object.entries(isJsonObject(responses) ? responses : {}).map(([code, response]) => {
-    const { schema, ...about } = isJsonObject(response) ? response : {};
+  const answers = Object.entries(isObject(responses) ? responses : {}).map(([code, response]) => {
+    const { schema, ...about } = isObject(response) ? response : {};
     return [code, schema === undefined ? about : { ...about, content: contentOf(produces, schema) }];
   });
   return {
@@ -69,9 +69,9 @@ function operationOf(operation: JsonObject): JsonObject {
 /** Converts an OpenAPI v2 document to v3, so that v3 clients can use servers that know only v2. */
 export function toOpenApiV3(paths: JsonObject, definitions: JsonObject): JsonObject {
   const items = Object.entries(paths).map(([path, item]) => {
-    const operations = Object.entries(isJsonObject(item) ? item : {}).map(([name, value]) => {
+    const operations = Object.entries(isObject(item) ? item : {}).map(([name, value]) => {
       if (name === 'parameters') return [name, objectsIn(value).map(parameterOf)];
-      return [name, isJsonObject(value) ? operationOf(value) : value];
+      return [name, isObject(value) ? operationOf(value) : value];
     });
     return [path, Object.fromEntries(operations)];
   });

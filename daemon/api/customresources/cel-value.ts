@@ -4,10 +4,11 @@ import { readDuration, readTimestamp } from '../../apimachinery/cel/library/time
 import { reservedWords } from '../../apimachinery/cel/parser.ts';
 import { CelMap, Duration, isList, Timestamp, UnorderedList, type Value } from '../../apimachinery/cel/values.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { wordedDuration } from '../../apimachinery/string-formats.ts';
 import { own } from '../../lib/own-keys.ts';
 import { type Fractions, fractionError } from './fractions.ts';
-import { isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
+import { type JsonSchema, propertySchema } from './json-schema.ts';
 
 const escapes: Readonly<Record<string, string>> = { underscores: '__', dot: '.', dash: '-', slash: '/' };
 const isReserved = (name: string): boolean => reservedWords.has(name) || ['true', 'false', 'null', 'in'].includes(name);
@@ -89,7 +90,7 @@ export function celValue(value: unknown, schema: JsonSchema | undefined, fractio
   if (schema === undefined || schema['x-kubernetes-int-or-string'] === true) return toCel(value);
   if (typeof value === 'string') return textValue(value, schema.format);
   if (Array.isArray(value)) return listValue(value, schema, fractions);
-  if (isJsonObject(value)) return objectValue(value, schema, fractions);
+  if (isObject(value)) return objectValue(value, schema, fractions);
   return schema.type === 'number' && (typeof value === 'number' || typeof value === 'bigint')
     ? Number(value)
     : toCel(value);

@@ -1,6 +1,6 @@
-import { copyJson } from '../../apimachinery/json-value.ts';
+import { copyJson, isObject } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
-import { fieldPath, isJsonObject, type JsonSchema, propertySchema, schemasBelow } from './json-schema.ts';
+import { fieldPath, type JsonSchema, propertySchema, schemasBelow } from './json-schema.ts';
 
 /** Fields that every resource has, whatever its schema says. */
 const resourceFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'metadata']);
@@ -26,7 +26,7 @@ export function prune(
     for (const [index, item] of value.entries()) prune(item, items, embedded, `${path}[${index}]`, dropped);
     return;
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   for (const name of Object.keys(value)) {
     if (isResource && resourceFields.has(name)) continue;
     const known = propertySchema(schema, name);
@@ -47,7 +47,7 @@ function pruneKnown(value: unknown, schema: JsonSchema, isResource: boolean, pat
     for (const [index, item] of value.entries()) prune(item, schema.items, embedded, `${path}[${index}]`, dropped);
     return;
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   for (const name of Object.keys(value)) {
     if (isResource && resourceFields.has(name)) continue;
     const known = propertySchema(schema, name);
@@ -66,7 +66,7 @@ export function dropNulls(value: unknown, schema: JsonSchema | undefined): void 
     for (const item of value) dropNulls(item, schema.items);
     return;
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   for (const name of Object.keys(value)) {
     const known = propertySchema(schema, name);
     if (forbidsNull(value[name], known)) delete value[name];
@@ -85,7 +85,7 @@ export function applyDefaults(value: unknown, schema: JsonSchema | undefined): v
     }
     return;
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   for (const [name, property] of Object.entries(schema.properties ?? {})) {
     if (property.default === undefined) continue;
     if (own(value, name) === undefined || forbidsNull(value[name], property)) value[name] = copyJson(property.default);

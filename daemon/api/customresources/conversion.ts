@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { equalJson } from '../../apimachinery/json-value.ts';
+import { equalJson, isObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { CustomResourceConversion } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { ObjectMeta } from '../../apimachinery/types/meta-v1.ts';
@@ -8,7 +8,6 @@ import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
 import { unexplained } from '../status-errors.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { validateAnnotations, validateLabels } from '../validation/object-meta.ts';
-import { isJsonObject } from './json-schema.ts';
 
 const timeoutMs = 30_000;
 
@@ -49,13 +48,13 @@ function read(
   apiVersion: string,
   fail: (why: string) => Error,
 ): KubernetesObject[] {
-  const response = isJsonObject(answer) ? answer['response'] : undefined;
-  if (!isJsonObject(response)) throw fail('failed: no response provided');
+  const response = isObject(answer) ? answer['response'] : undefined;
+  if (!isObject(response)) throw fail('failed: no response provided');
   if (response['uid'] !== uid) {
     throw fail(`failed: expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response['uid'] ?? '')}`);
   }
   const { result, convertedObjects } = response;
-  const { status = '', message } = isJsonObject(result) ? result : {};
+  const { status = '', message } = isObject(result) ? result : {};
   if (status !== 'Success') throw fail(`failed: ${message || `response.result.status was '${status}', not 'Success'`}`);
   const count = Array.isArray(convertedObjects) ? convertedObjects.length : 0;
   if (count !== objects.length) throw fail(`returned ${count} objects, expected ${objects.length}`);
@@ -100,7 +99,7 @@ function metadataAfter(
     const entries = converted.metadata?.[name] ?? undefined;
     if (equalJson(entries, metadata[name])) continue;
     if (entries === undefined) delete metadata[name];
-    else if (isJsonObject(entries) && Object.values(entries).every((value) => typeof value === 'string'))
+    else if (isObject(entries) && Object.values(entries).every((value) => typeof value === 'string'))
       metadata[name] = entries;
     else throw fail(`metadata.${name} must be a map of strings in converted object`);
     validate(entries, `metadata.${name}`, errors);

@@ -1,7 +1,7 @@
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
-import { equalJson } from '../../apimachinery/json-value.ts';
+import { equalJson, isObject } from '../../apimachinery/json-value.ts';
 import { own } from '../../lib/own-keys.ts';
-import { isJsonObject, type JsonSchema } from './json-schema.ts';
+import type { JsonSchema } from './json-schema.ts';
 
 /**
  * A value of an update beside what it was. Rules compare the two, and what was wrong before and has not been touched does not stop
@@ -29,15 +29,14 @@ export class Correlation {
   }
 
   field(name: string, value: unknown): Correlation {
-    return new Correlation(value, isJsonObject(this.old) ? own(this.old, name) : undefined, this);
+    return new Correlation(value, isObject(this.old) ? own(this.old, name) : undefined, this);
   }
 
   /** Only a list that its `schema` declares to be a map says which element is which. */
   item(value: unknown, schema: JsonSchema): Correlation {
     const keys = schema['x-kubernetes-list-type'] === 'map' ? schema['x-kubernetes-list-map-keys'] : undefined;
     if (keys === undefined || !Array.isArray(this.old)) return new Correlation(value, undefined, this);
-    const keyOf = (item: unknown) =>
-      stringifyExact(isJsonObject(item) ? keys.map((key) => own(item, key) ?? null) : null);
+    const keyOf = (item: unknown) => stringifyExact(isObject(item) ? keys.map((key) => own(item, key) ?? null) : null);
     // If two items have the same key, the first counts.
     this.#oldItems ??= new Map(this.old.toReversed().map((item) => [keyOf(item), item]));
     return new Correlation(value, this.#oldItems.get(keyOf(value)), this);

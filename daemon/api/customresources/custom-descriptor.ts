@@ -1,7 +1,7 @@
 import { customPrefix, setCustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
 import type { Shape } from '../../apimachinery/codec/value-shape.ts';
 import { compileJsonPath } from '../../apimachinery/json-path.ts';
-import { copyJson } from '../../apimachinery/json-value.ts';
+import { copyJson, type JsonObject } from '../../apimachinery/json-value.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type {
   CustomResourceDefinition,
@@ -16,7 +16,7 @@ import { applyDefaults, dropNulls, hasDefaults, prune } from './coerce.ts';
 import { customColumns } from './columns.ts';
 import { type Convert, webhookConversion } from './conversion.ts';
 import { customDecoder } from './decode.ts';
-import { type JsonObject, type JsonSchema, schemaOf } from './json-schema.ts';
+import { type JsonSchema, schemaOf } from './json-schema.ts';
 import { objectValidation } from './object-validation.ts';
 import { customScale } from './scale.ts';
 import { shapeOfResource } from './shape.ts';

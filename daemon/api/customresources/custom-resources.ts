@@ -11,12 +11,12 @@ import { workFor } from '../../lib/thread-turns.ts';
 import { TimeSlices } from '../../lib/time-slices.ts';
 import { guarded, inBackground } from '../../lib/uncaught-errors.ts';
 import type { WebhookClient } from '../admission/webhook/webhook-client.ts';
+import { selfWrite } from '../bootstrap/bootstrap.ts';
 import type { OpenApi } from '../openapi/openapi.ts';
 import type { DeleteRequest } from '../registry/deletion-plan.ts';
 import type { Registry } from '../registry/registry.ts';
 import { selectionOf } from '../registry/selection.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
-import type { WriteRequest } from '../registry/write-request.ts';
 import { cleanupFinalizer } from '../resources/crd-strategy.ts';
 import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { decideNames, type NameClaim, nameClaimOf } from './accepted-names.ts';
@@ -41,15 +41,6 @@ interface Installed {
 
 /** The verbs that discovery still offers for a custom resource whose CRD is being deleted. */
 const lastVerbs = ['delete', 'deletecollection', 'get', 'list'];
-
-/** The server itself writes conditions and cleans up. */
-const asServer: WriteRequest = {
-  identity: { name: 'system:apiserver', groups: ['system:masters', 'system:authenticated'] },
-  dryRun: false,
-  fieldManager: 'kube-apiserver',
-  fieldValidation: 'Ignore',
-  warn: () => undefined,
-};
 
 const onlyThisObject = (item: StoredObject): DeleteRequest => ({
   preconditions: { uid: item.borrow().metadata!.uid! },
@@ -153,11 +144,9 @@ export class CustomResources {
       .cacheOf(this.#row())
       .list('')
       .filter(({ key }) => key !== name && groupOf(key) === group)
-      .map((stored) => {
-        const claim = this.#claims.get(stored) ?? nameClaimOf(stored.object as CustomResourceDefinition);
-        this.#claims.set(stored, claim);
-        return claim;
-      });
+      .map((stored) =>
+        this.#claims.getOrInsertComputed(stored, () => nameClaimOf(stored.object as CustomResourceDefinition)),
+      );
   }
 
   /** One CRD after the other: each may depend on the names of those before. */
@@ -237,7 +226,7 @@ export class CustomResources {
       conditions = withCondition(conditions, condition, now);
     };
     set({ type: 'NamesAccepted', ...decision });
-    const was = conditions.some(({ type, status }) => type === 'Established' && status === 'True');
+    const was = isConditionTrue(conditions, 'Established');
     if (decision.status === 'True') {
       set({
         type: 'Established',
@@ -281,7 +270,7 @@ export class CustomResources {
         change(crd);
         return crd;
       },
-      asServer,
+      selfWrite,
     );
   }
 
@@ -357,7 +346,7 @@ export class CustomResources {
     // Every server cleans up. Another may have finished, and a user may have created the CRD and its objects again.
     const fresh = await unlessNotFound(this.#registry.reads.get(this.#row(), '', name));
     if (fresh?.borrow().metadata?.uid !== crd.metadata.uid) return;
-    await this.#registry.deleteListed(query, page, onlyThisObject, asServer);
+    await this.#registry.deleteListed(query, page, onlyThisObject, selfWrite);
     const left = await this.#registry.reads.list(query);
     if (left.items.length > 0) this.#again(name);
     else await this.#terminating(crd, 'False', 'InstanceDeletionCompleted', 'removed all instances');

@@ -1,8 +1,9 @@
 import { type Decoded, DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { prune } from './coerce.ts';
 import { takeFractions } from './fractions.ts';
-import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
+import { fieldPath, type JsonSchema, propertySchema } from './json-schema.ts';
 
 const objectMeta = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
@@ -49,7 +50,7 @@ function coerceEmbedded(value: unknown, schema: JsonSchema | undefined, path: st
     for (const [index, item] of value.entries()) coerceEmbedded(item, schema.items, `${path}[${index}]`, unknown);
     return;
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   if (schema['x-kubernetes-embedded-resource'] === true) {
     for (const name of ['apiVersion', 'kind']) {
       if (value[name] === undefined || typeof value[name] === 'string') continue;
@@ -57,7 +58,7 @@ function coerceEmbedded(value: unknown, schema: JsonSchema | undefined, path: st
         `${fieldPath(path, name)}: Invalid value: ${stringifyExact(value[name])}: must be a string`,
       );
     }
-    if (isJsonObject(value['metadata']))
+    if (isObject(value['metadata']))
       value['metadata'] = decodeMetadata(value['metadata'], fieldPath(path, 'metadata'), unknown);
   }
   for (const name of Object.keys(value)) {

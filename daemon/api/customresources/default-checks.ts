@@ -1,8 +1,8 @@
-import { equalJson } from '../../apimachinery/json-value.ts';
+import { equalJson, isObject } from '../../apimachinery/json-value.ts';
 import { type Errors, forbidden, invalid } from '../validation/field-error.ts';
 import { prunedCopy } from './coerce.ts';
 import { validateEmbedded } from './embedded-resources.ts';
-import { isJsonObject, type JsonSchema, schemasBelow } from './json-schema.ts';
+import { type JsonSchema, schemasBelow } from './json-schema.ts';
 import { validateRules } from './rules.ts';
 import { validateValue } from './schema-validation.ts';
 
@@ -27,7 +27,7 @@ function checkDefault(value: unknown, schema: JsonSchema, at: string, isRoot: bo
     invalid(errors, at, value, 'must not have unknown fields');
   }
   const own: Errors = [];
-  if (isJsonObject(value)) validateEmbedded(value, schema, '', own);
+  if (isObject(value)) validateEmbedded(value, schema, '', own);
   if (own.length === 0) validateValue(value, schema, '', own);
   // The default must pass the rules both as an unchanged value and as a new one.
   for (const old of [value, undefined])

@@ -1,14 +1,9 @@
-import { dns1035Label } from '../../apimachinery/name-syntax.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
+import { dns1035Label, pathSegment } from '../../apimachinery/name-syntax.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { type Errors, invalid, invalidAll, required } from '../validation/field-error.ts';
 import { validateObjectMeta } from '../validation/object-meta.ts';
-import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
-
-/** Names inside of others are limited by nothing but what a path may hold. */
-const pathSegment = (name: string): string[] => {
-  if (name === '.' || name === '..') return [`may not be '${name}'`];
-  return ['/', '%'].filter((sign) => name.includes(sign)).map((sign) => `may not contain '${sign}'`);
-};
+import { fieldPath, type JsonSchema, propertySchema } from './json-schema.ts';
 
 function checkResource(value: JsonObject, path: string, errors: Errors): void {
   const { apiVersion, kind, metadata } = value;
@@ -24,8 +19,9 @@ function checkResource(value: JsonObject, path: string, errors: Errors): void {
     );
     invalidAll(errors, `${path}.kind`, kind, why);
   }
-  if (!isJsonObject(metadata)) return;
+  if (!isObject(metadata)) return;
   const own: Errors = [];
+  // Names inside of others are limited by nothing but what a path may hold.
   validateObjectMeta(value as unknown as KubernetesObject, metadata['namespace'] !== undefined, pathSegment, own);
   errors.push(...own.map((error) => ({ ...error, field: `${path}.${error.field}` })));
 }
@@ -36,7 +32,7 @@ export function validateEmbedded(value: unknown, schema: JsonSchema | undefined,
   if (Array.isArray(value)) {
     for (const [index, item] of value.entries()) validateEmbedded(item, schema.items, `${path}[${index}]`, errors);
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   if (schema['x-kubernetes-embedded-resource'] === true) checkResource(value, path, errors);
   for (const name of Object.keys(value)) {
     validateEmbedded(value[name], propertySchema(schema, name), fieldPath(path, name), errors);

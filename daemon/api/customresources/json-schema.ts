@@ -16,12 +16,6 @@ export interface JsonSchema
   readonly default?: unknown;
 }
 
-export type JsonObject = Record<string, unknown>;
-
-export function isJsonObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 const anything: JsonSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
 
 /** The schema of a version's objects; `spec.preserveUnknownFields` and a missing schema keep everything. */

@@ -1,7 +1,7 @@
 import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { CustomResourceDefinition } from '../../apimachinery/types/apiextensions-v1.ts';
 import { badRequest } from '../status-errors.ts';
-import { isJsonObject, type JsonObject } from './json-schema.ts';
 
 const schemaDefinition = 'io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps';
 
@@ -35,7 +35,7 @@ function decodeBelow(schema: JsonObject): void {
   }
   for (const keyword of named) {
     for (const item of Object.values((schema[keyword] as JsonObject | undefined) ?? {})) {
-      if (isJsonObject(item)) decodeBelow(item);
+      if (isObject(item)) decodeBelow(item);
     }
   }
 }

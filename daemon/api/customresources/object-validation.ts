@@ -1,3 +1,4 @@
+import type { JsonObject } from '../../apimachinery/json-value.ts';
 import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { CustomResourceSubresourceScale } from '../../apimachinery/types/apiextensions-v1.ts';
@@ -6,7 +7,7 @@ import type { Errors } from '../validation/field-error.ts';
 import { validateObjectMeta } from '../validation/object-meta.ts';
 import { Correlation } from './correlation.ts';
 import { validateEmbedded } from './embedded-resources.ts';
-import { fieldPath, type JsonObject, type JsonSchema } from './json-schema.ts';
+import { fieldPath, type JsonSchema } from './json-schema.ts';
 import { hasRules, validateRules } from './rules.ts';
 import { validateScale } from './scale.ts';
 import { validateListTypes, validateValue } from './schema-validation.ts';

@@ -150,9 +150,7 @@ function listSchema(
 const knownDigests = new WeakMap<object, string>();
 
 function digestOf(spec: CustomResourceDefinition['spec']): string {
-  const digest = knownDigests.get(spec) ?? hash('sha256', JSON.stringify([balsaVersion, spec]));
-  knownDigests.set(spec, digest);
-  return digest;
+  return knownDigests.getOrInsertComputed(spec, () => hash('sha256', JSON.stringify([balsaVersion, spec])));
 }
 
 /**

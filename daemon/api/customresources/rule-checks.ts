@@ -3,7 +3,7 @@ import { CelCompileError } from '../../apimachinery/cel/errors.ts';
 import type { Program } from '../../apimachinery/cel/program.ts';
 import { goFixed, goJson } from '../../apimachinery/go-value.ts';
 import type { ValidationRule } from '../../apimachinery/types/apiextensions-v1.ts';
-import { type Errors, forbidden, invalid, notSupported, required } from '../validation/field-error.ts';
+import { type Errors, forbidden, invalid, required, validateChoice } from '../validation/field-error.ts';
 import { type JsonSchema, stepsAlong } from './json-schema.ts';
 import { type CompiledRule, compileRules } from './rule-compilation.ts';
 import { hasRules } from './rules.ts';
@@ -124,7 +124,7 @@ function checkForm(rule: ValidationRule, schema: JsonSchema, at: string, errors:
   if (messageExpression !== '' && messageExpression.trim() === '') {
     required(errors, `${at}.messageExpression`, 'messageExpression must be non-empty if specified');
   }
-  if (reason !== undefined && !reasons.includes(reason)) notSupported(errors, `${at}.reason`, reason, reasons);
+  validateChoice(reason, reasons, `${at}.reason`, errors);
   if (fieldPath === '') return;
   if (fieldPath.trim() === '') {
     invalid(errors, `${at}.fieldPath`, fieldPath, 'must be non-empty if specified');

@@ -4,13 +4,14 @@ import { messageLine } from '../../apimachinery/cel/message-line.ts';
 import type { Program, Variables } from '../../apimachinery/cel/program.ts';
 import { Optional, type Value } from '../../apimachinery/cel/values.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
+import { isObject } from '../../apimachinery/json-value.ts';
 import type { ValidationRule } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { FieldError } from '../resources/resource-descriptor.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { celValue } from './cel-value.ts';
 import { Correlation } from './correlation.ts';
 import { type Fractions, fractionError, fractionsIn } from './fractions.ts';
-import { fieldPath, isJsonObject, type JsonSchema, propertySchema, schemasBelow, stepsAlong } from './json-schema.ts';
+import { fieldPath, type JsonSchema, propertySchema, schemasBelow, stepsAlong } from './json-schema.ts';
 import { type CompiledRule, compileRules } from './rule-compilation.ts';
 
 const compiledOf = new WeakMap<JsonSchema, readonly CompiledRule[]>();
@@ -115,7 +116,7 @@ function validateNode(subject: Subject, run: Run): void {
       );
     }
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   for (const [name, item] of Object.entries(value)) {
     const known = propertySchema(schema, name);
     if (known === undefined || !hasRules(known)) continue;

@@ -1,9 +1,9 @@
 import { goValue } from '../../apimachinery/go-value.ts';
+import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { CustomResourceSubresourceScale } from '../../apimachinery/types/apiextensions-v1.ts';
 import type { ScalePaths } from '../resources/resource-descriptor.ts';
 import { type Errors, invalid } from '../validation/field-error.ts';
-import { isJsonObject, type JsonObject } from './json-schema.ts';
 
 /** Where a custom resource has its replicas and its selector: simple paths of fields, as `.spec.replicas`. */
 
@@ -31,7 +31,7 @@ function read(object: object, path: string, type: 'int64' | 'string'): { value?:
   });
   for (const [index, step] of steps.entries()) {
     if (value === null || value === undefined) return {};
-    if (!isJsonObject(value)) return refuse(index + 1, 'map[string]interface{}');
+    if (!isObject(value)) return refuse(index + 1, 'map[string]interface{}');
     value = value[step];
   }
   if (value === undefined) return {};

@@ -1,12 +1,12 @@
 import { matchesGoPattern, patternProblem } from '../../apimachinery/cel/go-pattern.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { goFloat } from '../../apimachinery/go-value.ts';
-import { equalJson } from '../../apimachinery/json-value.ts';
+import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { matchesFormat } from '../../apimachinery/string-formats.ts';
 import { own } from '../../lib/own-keys.ts';
 import { type Errors, notSupported, tooMany } from '../validation/field-error.ts';
 import type { Correlation } from './correlation.ts';
-import { fieldPath, isJsonObject, type JsonObject, type JsonSchema, propertySchema } from './json-schema.ts';
+import { fieldPath, type JsonSchema, propertySchema } from './json-schema.ts';
 
 /**
  * Values against a schema, in the words of the OpenAPI validator that Kubernetes uses: `spec.replicas in body should be
@@ -234,7 +234,7 @@ function checkValue(value: unknown, schema: JsonSchema, path: string, errors: Er
   if (typeof number === 'number') checkNumber(number, schema, path, errors);
   else if (typeof value === 'string') checkString(value, schema, path, errors);
   else if (Array.isArray(value)) checkArray(value, schema, path, errors, before);
-  else if (isJsonObject(value)) checkObject(value, schema, path, errors, before);
+  else if (isObject(value)) checkObject(value, schema, path, errors, before);
   checkCombinations(value, schema, path, errors);
 }
 
@@ -244,7 +244,7 @@ export function validateListTypes(value: unknown, schema: JsonSchema | undefined
   if (Array.isArray(value)) {
     const type = schema['x-kubernetes-list-type'];
     const keys = schema['x-kubernetes-list-map-keys'] ?? [];
-    const odd = type === 'map' ? value.findIndex((item) => item !== null && !isJsonObject(item)) : -1;
+    const odd = type === 'map' ? value.findIndex((item) => item !== null && !isObject(item)) : -1;
     if (odd !== -1) {
       fail(errors, `${path}[${odd}]`, value[odd], 'must be an object for an array of list-type map');
       return;
@@ -253,7 +253,7 @@ export function validateListTypes(value: unknown, schema: JsonSchema | undefined
     for (const [index, item] of value.entries()) {
       validateListTypes(item, schema.items, `${path}[${index}]`, errors);
       if (type !== 'set' && type !== 'map') continue;
-      const key = type === 'set' || !isJsonObject(item) ? item : keysOf(item, keys, schema.items);
+      const key = type === 'set' || !isObject(item) ? item : keysOf(item, keys, schema.items);
       const text = stringifyExact(key);
       const times = seen.get(text) ?? 0;
       // A value is told once, however often it is there.
@@ -264,7 +264,7 @@ export function validateListTypes(value: unknown, schema: JsonSchema | undefined
     }
     return;
   }
-  if (!isJsonObject(value)) return;
+  if (!isObject(value)) return;
   for (const name of Object.keys(value)) {
     validateListTypes(value[name], propertySchema(schema, name), fieldPath(path, name), errors);
   }

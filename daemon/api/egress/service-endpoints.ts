@@ -1,6 +1,6 @@
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import type { Pod, Service, ServicePort } from '../../apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../../apimachinery/types/discovery-v1.ts';
+import { endpointslices } from '../../apimachinery/types/resources.ts';
 import type { TcpAddress } from '../../transport/tunnel/tunnel.ts';
 import type { Registry } from '../registry/registry.ts';
 
@@ -18,10 +18,8 @@ export function readyEndpoints(
   { name = '' }: ServicePort,
 ): ServiceEndpoint[] {
   const pods = registry.require('', 'v1', 'pods');
-  const endpoints = registry.hub
-    .cacheOf(registry.require('discovery.k8s.io', 'v1', 'endpointslices'))
-    .list(metadata.namespace ?? '')
-    .map((stored) => stored.object as EndpointSlice)
+  const endpoints = registry
+    .allCached(endpointslices, metadata.namespace)
     .filter((slice) => slice.metadata.labels?.['kubernetes.io/service-name'] === metadata.name)
     .flatMap((slice) => {
       const port = slice.ports?.find((candidate) => (candidate.name ?? '') === name)?.port;

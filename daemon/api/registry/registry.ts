@@ -1,4 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
+import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Store } from '../../store/store.ts';
 import type { AdmissionChain } from '../admission/admission.ts';
@@ -112,6 +113,17 @@ export class Registry {
     const row = this.row(group, version, resource);
     if (row === undefined) throw new Error(`the resource table has no ${group}/${version}/${resource}`);
     return row;
+  }
+
+  /** A built-in resource's objects as this server's cache has them, in one namespace or in all. They must not be changed. */
+  allCached<T extends KubernetesObject>({ group, version, resource }: Resource<T>, namespace = ''): T[] {
+    const cache = this.hub.cacheOf(this.require(group, version, resource));
+    return cache.list(namespace).map(({ object }) => object as T);
+  }
+
+  /** One of those objects, by `<namespace>/<name>` or by its name alone. */
+  cached<T extends KubernetesObject>({ group, version, resource }: Resource<T>, key: string): T | undefined {
+    return this.objects.cached(this.require(group, version, resource), key)?.object as T | undefined;
   }
 
   /**

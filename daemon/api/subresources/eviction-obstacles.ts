@@ -1,6 +1,7 @@
 // `kubectl drain` and kured know nothing of the quorum or of replicated volumes, but they retry an eviction that is refused.
 import { apiError } from '../../apimachinery/api-error.ts';
-import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
+import type { Node, Pod } from '../../apimachinery/types/core-v1.ts';
+import { nodes, persistentvolumeclaims, persistentvolumes } from '../../apimachinery/types/resources.ts';
 import { isUnderOperation, whyVolumeNeedsNode } from '../../volumes/replication/rules/departure.ts';
 import { lastingClaimsOf } from '../../volumes/replication/rules/following-pods.ts';
 import { cacheKey } from '../registry/stored-object.ts';
@@ -23,15 +24,13 @@ export async function refusalByNode(
   pod: Pod,
   whyQuorumNeeds: QuorumCheck | undefined,
 ): Promise<Error | undefined> {
-  const read = <T>(resource: string, namespace: string, name = ''): T | undefined =>
-    registry.hub.cacheOf(registry.require('', 'v1', resource)).get(cacheKey(namespace, name))?.object as T | undefined;
-  const nodeNamed = (name: string): Node | null => read<Node>('nodes', '', name) ?? null;
+  const nodeNamed = (name: string): Node | null => registry.cached(nodes, name) ?? null;
   const { nodeName = '' } = pod.spec;
   if (nodeNamed(nodeName)?.spec?.unschedulable !== true) return undefined;
 
   const volumes = lastingClaimsOf(pod).flatMap((claimName) => {
-    const claim = read<PersistentVolumeClaim>('persistentvolumeclaims', pod.metadata.namespace ?? '', claimName);
-    const volume = read<PersistentVolume>('persistentvolumes', '', claim?.spec.volumeName);
+    const claim = registry.cached(persistentvolumeclaims, cacheKey(pod.metadata.namespace ?? '', claimName));
+    const volume = registry.cached(persistentvolumes, claim?.spec.volumeName ?? '');
     return volume !== undefined && volume.spec.claimRef?.uid === claim?.metadata.uid ? [volume] : [];
   });
   for (const volume of volumes.filter((one) => !isUnderOperation(one))) {

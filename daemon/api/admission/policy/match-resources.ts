@@ -11,16 +11,10 @@ export function matchResources(
   request: AdmissionRequest,
 ): ResourceDescriptor | undefined {
   const anything = [{ operations: ['*'], apiGroups: ['*'], apiVersions: ['*'], resources: ['*', '*/*'] }];
-  const { resourceRules, excludeResourceRules, namespaceSelector, objectSelector, matchPolicy } = match ?? {};
+  const { resourceRules = [], excludeResourceRules: exclude, ...others } = match ?? {};
   return matchRequest(
     registry,
-    {
-      rules: resourceRules === undefined || resourceRules.length === 0 ? anything : resourceRules,
-      ...(excludeResourceRules === undefined ? {} : { exclude: excludeResourceRules }),
-      ...(namespaceSelector === undefined ? {} : { namespaceSelector }),
-      ...(objectSelector === undefined ? {} : { objectSelector }),
-      ...(matchPolicy === undefined ? {} : { matchPolicy }),
-    },
+    { ...others, rules: resourceRules.length === 0 ? anything : resourceRules, exclude },
     request,
   );
 }

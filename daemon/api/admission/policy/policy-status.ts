@@ -2,7 +2,7 @@ import { isApiError } from '../../../apimachinery/api-error.ts';
 import { copyJson } from '../../../apimachinery/json-value.ts';
 import type { ValidatingAdmissionPolicy } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { Logger } from '../../../lib/logger.ts';
-
+import { selfWrite } from '../../bootstrap/bootstrap.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { typeWarnings } from './expression-checks.ts';
 import type { CrdLookup } from './object-types.ts';
@@ -29,13 +29,7 @@ export function keepPolicyStatus(registry: Registry, logger: Logger): () => void
           };
           return next;
         },
-        {
-          identity: { name: 'system:apiserver', groups: ['system:masters', 'system:authenticated'] },
-          dryRun: false,
-          fieldManager: 'kube-controller-manager',
-          fieldValidation: 'Ignore',
-          warn: () => undefined,
-        },
+        { ...selfWrite, fieldManager: 'kube-controller-manager' },
       )
       .catch((error: unknown) => {
         if (isApiError(error, 'NotFound')) return;

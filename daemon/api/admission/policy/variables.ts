@@ -1,6 +1,6 @@
 import { toCel } from '../../../apimachinery/cel/json-values.ts';
 import type { Variables } from '../../../apimachinery/cel/program.ts';
-import type { Namespace } from '../../../apimachinery/types/core-v1.ts';
+import { namespaces } from '../../../apimachinery/types/resources.ts';
 import type { AuthorizerChain } from '../../authorization/authorizer.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
@@ -21,8 +21,7 @@ export class AdmissionVariables {
   of(request: AdmissionRequest, shown: ResourceDescriptor): Variables {
     const { row, namespace, identity } = request;
     const { object, oldObject, ...about } = reviewRequest(request, shown);
-    const namespaces = this.#registry.hub.cacheOf(this.#registry.require('', 'v1', 'namespaces'));
-    const found = row.handle.namespaced ? (namespaces.get(namespace)?.object as Namespace | undefined) : undefined;
+    const found = row.handle.namespaced ? this.#registry.cached(namespaces, namespace) : undefined;
     return {
       object: toCel(object),
       oldObject: toCel(oldObject),

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import { isObject } from '../../../apimachinery/json-value.ts';
 import type { Status } from '../../../apimachinery/types/meta-v1.ts';
-import { isJsonObject } from '../../customresources/json-schema.ts';
 import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import type { AdmissionRequest, ObjectKind } from '../admission.ts';
 import { objectView } from '../object-view.ts';
@@ -72,10 +72,10 @@ export function reviewRequest(request: AdmissionRequest, shown: ResourceDescript
 
 /** Checks an answer; throws with the words after `received invalid webhook response: `. */
 export function readResponse(answer: unknown, uid: string, version: string, mayPatch: boolean): ReviewResponse {
-  if (!isJsonObject(answer)) throw new Error('webhook response is no object');
+  if (!isObject(answer)) throw new Error('webhook response is no object');
   const { response } = answer;
   // Webhooks from before v1 need say neither what their answer is nor what it is to.
-  if (version === 'v1beta1' && isJsonObject(response))
+  if (version === 'v1beta1' && isObject(response))
     return { ...(response as unknown as ReviewResponse), patchType: 'JSONPatch', ...(!mayPatch && { patch: '' }) };
   const expected = `admission.k8s.io/${version}`;
   if (version === 'v1' && (answer['apiVersion'] !== expected || answer['kind'] !== 'AdmissionReview')) {
@@ -83,7 +83,7 @@ export function readResponse(answer: unknown, uid: string, version: string, mayP
       `expected webhook response of ${expected}, Kind=AdmissionReview, got ${String(answer['apiVersion'] ?? '')}, Kind=${String(answer['kind'] ?? '')}`,
     );
   }
-  if (!isJsonObject(response)) throw new Error('webhook response was absent');
+  if (!isObject(response)) throw new Error('webhook response was absent');
   const { patch, patchType = null } = response;
   if (response['uid'] !== uid)
     throw new Error(`expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response['uid'] ?? '')}`);

@@ -2,6 +2,7 @@ import type { LabelMatcher } from '../../../apimachinery/label-selector.ts';
 import { labelSelectorMatcher } from '../../../apimachinery/label-selector.ts';
 import type { NamedRuleWithOperations } from '../../../apimachinery/types/admissionregistration-v1.ts';
 import type { LabelSelector } from '../../../apimachinery/types/meta-v1.ts';
+import { namespaces } from '../../../apimachinery/types/resources.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { ResourceDescriptor } from '../../resources/resource-descriptor.ts';
 import type { AdmissionRequest } from '../admission.ts';
@@ -65,7 +66,7 @@ function namespaceMatches(registry: Registry, selector: LabelSelector | undefine
   if (!row.handle.namespaced && !isNamespace) return true;
   const labels = isNamespace
     ? (request.object ?? request.old)?.metadata?.labels
-    : registry.hub.cacheOf(registry.require('', 'v1', 'namespaces')).get(request.namespace)?.object.metadata?.labels;
+    : registry.cached(namespaces, request.namespace)?.metadata.labels;
   return matcherOf(selector!).matches(labels);
 }
 

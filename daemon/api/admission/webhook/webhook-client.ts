@@ -2,7 +2,7 @@ import type { Agent } from 'node:https';
 import { isIP } from 'node:net';
 import { parseExact, stringifyExact } from '../../../apimachinery/exact-json.ts';
 import type { WebhookClientConfig } from '../../../apimachinery/types/admissionregistration-v1.ts';
-import type { Service } from '../../../apimachinery/types/core-v1.ts';
+import { services } from '../../../apimachinery/types/resources.ts';
 import { BoundedCache, cacheBytes } from '../../../lib/bounded-cache.ts';
 import { unbracketHost } from '../../../lib/host-port.ts';
 import { readText, sendRequest, type TextResponse, targetOf } from '../../../transport/http/client.ts';
@@ -113,8 +113,7 @@ export class WebhookClient {
     if (service === undefined) throw new WebhookCallError('neither url nor service is given');
     const { name, namespace, path = '', port = 443 } = service;
     const servername = `${name}.${namespace}.svc`;
-    const row = this.#registry.require('', 'v1', 'services');
-    const object = this.#registry.hub.cacheOf(row).get(`${namespace}/${name}`)?.object as Service | undefined;
+    const object = this.#registry.cached(services, `${namespace}/${name}`);
     const shown = `https://${servername}:${port}${path.startsWith('/') ? '' : '/'}${path}${query}`;
     if (object === undefined) throw new WebhookCallError(`Post ${JSON.stringify(shown)}: service "${name}" not found`);
     const { spec } = object;

@@ -216,16 +216,7 @@ export class Webhooks {
   /** The row in whose version the webhook wants to see the request. */
   async #wanted(webhook: AnyWebhook, request: AdmissionRequest): Promise<ResourceDescriptor | undefined> {
     const { rules = [], namespaceSelector, objectSelector, matchPolicy } = webhook;
-    const shown = matchRequest(
-      this.#registry(),
-      {
-        rules,
-        ...(namespaceSelector === undefined ? {} : { namespaceSelector }),
-        ...(objectSelector === undefined ? {} : { objectSelector }),
-        ...(matchPolicy === undefined ? {} : { matchPolicy }),
-      },
-      request,
-    );
+    const shown = matchRequest(this.#registry(), { rules, namespaceSelector, objectSelector, matchPolicy }, request);
     if (shown === undefined) return undefined;
     const conditions: readonly MatchCondition[] = webhook.matchConditions ?? [];
     if (conditions.length === 0) return shown;
