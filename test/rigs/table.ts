@@ -45,7 +45,6 @@ const goClient = {
   fullRun: [[]],
   packages: ['golang-go', 'golang-k8s-client-go-dev', 'golang-k8s-apiextensions-apiserver-dev'],
 };
-const recorder = { subjects: [], fullRun: [] };
 const otherRuntime = {
   file: 'runtimes/rig.ts',
   subjects: ['kubelet'],
@@ -294,15 +293,10 @@ const rows = {
     isRootless: true,
     options: simulation,
   },
-  'released-commands': {
-    ...recorder,
-    summary: "records the flags and output of the last release's balsactl",
-    file: 'released-commands/record.ts',
-    options: { 'new-lines': flag('keep the recorded results, and stop after the last line that has none') },
-  },
   'released-data': {
-    ...recorder,
     summary: "records the last release's data directories and snapshot",
+    subjects: [],
+    fullRun: [],
     file: 'released-data/record.ts',
     options: {},
   },

@@ -3,7 +3,6 @@ import t from 'tap';
 import { pod } from '../../daemon/apimachinery/testing/objects.ts';
 import { runCommand } from '../harness/commands.ts';
 import { builtPrograms, createTestNodesOf, eventually, type Programs, requireRoot } from '../harness/test-node.ts';
-import { factsOf, lostFacts } from '../rigs/released-commands/facts.ts';
 import { previousRelease, programsOf } from './release.ts';
 
 requireRoot();
@@ -11,6 +10,26 @@ t.setTimeout(1_800_000);
 
 const released = programsOf(previousRelease);
 const node = createTestNodesOf(t, released, 1)[0]!;
+
+/** The fields below these are Kubernetes', and the differential tests compare them. */
+const kubernetesFields = /\.(metadata|spec|status|template|events\[\])$/;
+
+function fieldsOf(value: unknown, path = ''): string[] {
+  if (value === null) return [];
+  if (Array.isArray(value)) return [`${path || '.'} array`, ...value.flatMap((item) => fieldsOf(item, `${path}[]`))];
+  if (typeof value !== 'object' || kubernetesFields.test(path)) return [`${path} ${typeof value}`];
+  return Object.entries(value).flatMap(([key, item]) => fieldsOf(item, `${path}.${key}`));
+}
+
+const columnsOf = (text: string): string[] =>
+  text
+    .split('\n')
+    .filter((line) => /^[A-Z]{2}([A-Z%/ -]|\(\S*\))*$/.test(line))
+    .map((line) => `columns ${line.trim().split(/ {2,}/).join(' | ')}`);
+
+/** Returns the earlier facts that no longer hold. New fields are no break, and neither are new columns at a table's end. */
+const lostFacts = (earlier: readonly string[], found: readonly string[]): string[] =>
+  earlier.filter((fact) => !found.some((other) => other === fact || other.startsWith(`${fact} | `)));
 
 /** Returns what a script can rely on: the exit code, the JSON's fields, the tables' columns, and what is down. */
 async function statusBy({ balsactl }: Programs) {
@@ -20,7 +39,7 @@ async function statusBy({ balsactl }: Programs) {
   const problems: { id: string; isWarning?: boolean }[] = JSON.parse(json.stdout).problems;
   return {
     code: json.code,
-    facts: [...factsOf({ command: '-o json' }, json), ...factsOf({ command: '' }, text)],
+    facts: [`exit ${json.code}`, ...fieldsOf(JSON.parse(json.stdout)), `exit ${text.code}`, ...columnsOf(text.stdout)],
     down: problems.flatMap(({ id, isWarning }) => (isWarning ? [] : id)).sort(),
   };
 }
