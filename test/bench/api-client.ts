@@ -3,16 +3,14 @@
 // The client has no rate limit. Its decoding limits the rate of lists, and in Balsa's gets it takes about as much CPU
 // time as the server.
 
-import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { buildGoClient, type ClientResult } from './api-client/go-client.ts';
 import { type Scope, withCleanUp } from './common/clean-up.ts';
 import {
   apiUrl,
   ControlPlane,
+  enterControlPlaneNetwork,
   kubernetesVersions,
-  nodeAddress,
   startBalsa,
   startKubernetes,
 } from './common/control-planes.ts';
@@ -23,8 +21,7 @@ import { totalCpuSeconds } from './common/usage.ts';
 // Downloads come first: the private network has no way out.
 const client = buildGoClient();
 const peer = kubernetesVersions();
-enterPrivateNetwork(import.meta.url);
-execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
+enterControlPlaneNetwork(import.meta.url);
 
 const namespace = 'bench';
 const objects = sized(1000, 20);

@@ -3,20 +3,21 @@
 // Each program is called 20 times, after a call that fills its caches.
 import { execFileSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { figure, printHeader, printRow } from './common/markdown.ts';
 import { cpuSeconds } from './common/processes.ts';
 import { sized } from './common/size.ts';
 import { stageBalsactl } from './common/staged-balsactl.ts';
-import { scratchDirectory, Testbed } from './common/testbed.ts';
+import { Testbed } from './common/testbed.ts';
 
 const calls = sized(20, 1);
 enterPrivateNetwork(import.meta.url);
 
 await withCleanUp(async (scope) => {
   const { kubeconfig } = await new Testbed(scope).startServer();
-  const scratch = scratchDirectory(scope);
+  const scratch = temporaryDirectory(scope);
   const programs = [stageBalsactl(scratch), 'kubectl'];
   const PATH = `${join(dirname(process.execPath), '../fallback')}:${process.env['PATH']}`;
   const options = { env: { PATH, HOME: scratch, KUBECONFIG: kubeconfig }, stdio: 'ignore' } as const;

@@ -3,8 +3,6 @@
 // The simulated traffic is first compared with a real agent's. New nodes join 16 at a time, and then 30 pods for each
 // are created at once (up). Throughout, a prober changes an EndpointSlice, a pod's label and a policy twice a second.
 // A change's lag lasts until the last node has it.
-import { execFileSync } from 'node:child_process';
-import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { previousRelease } from '../stacks/release.ts';
 import { checkAgent } from './cluster/check-agent.ts';
 import { clusterScaleOptions } from './cluster/options.ts';
@@ -13,7 +11,7 @@ import { buildLoadProgram } from './cluster/run-load.ts';
 import * as tables from './cluster/scale-tables.ts';
 import { apiserverEtcd } from './common/apiserver-etcd.ts';
 import { withCleanUp } from './common/clean-up.ts';
-import { kubernetesVersions, nodeAddress, programsOf } from './common/control-planes.ts';
+import { enterControlPlaneNetwork, kubernetesVersions, programsOf } from './common/control-planes.ts';
 import { printNote } from './common/markdown.ts';
 import { versionOf } from './common/processes.ts';
 import { releasePrograms, releaseSources, withOwnAddons } from './common/release.ts';
@@ -28,8 +26,7 @@ const release = parts.has('release') && {
   tree: releaseSources(previousRelease),
   programs: releasePrograms(previousRelease),
 };
-enterPrivateNetwork(import.meta.url);
-execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
+enterControlPlaneNetwork(import.meta.url);
 
 /** Returns the steps that were measured, also if the run then broke down. */
 async function run(

@@ -3,13 +3,11 @@
 // A Go program plays the kubelets, without watches or containers. It creates Deployments with a Service each (up),
 // changes their image (roll), and deletes their namespaces (down). A bystander gets one object every 20 ms.
 // Kubernetes' controllers and scheduler may send 5,000 requests a second.
-import { execFileSync } from 'node:child_process';
-import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { programPath } from '../rigs/differential/programs.ts';
 import { previousRelease } from '../stacks/release.ts';
 import { clusterOptions } from './cluster/options.ts';
 import { buildLoadProgram, type Load, longestStall, type Phase, type Run, runLoad } from './cluster/run-load.ts';
-import { kubernetesVersions, nodeAddress, programsOf } from './common/control-planes.ts';
+import { enterControlPlaneNetwork, kubernetesVersions, programsOf } from './common/control-planes.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
 import { releasePrograms, withOwnAddons } from './common/release.ts';
 
@@ -20,8 +18,7 @@ const program = buildLoadProgram();
 programPath('kubectl');
 const peer = parts.has('kubernetes') ? `; ${kubernetesVersions()}` : '';
 const release = parts.has('release') ? releasePrograms(previousRelease) : undefined;
-enterPrivateNetwork(import.meta.url);
-execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
+enterControlPlaneNetwork(import.meta.url);
 
 const timedPhases = ['up', 'roll', 'down'] as const;
 

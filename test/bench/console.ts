@@ -1,6 +1,6 @@
 // The console in Chromium at 5,000 pods: how soon the graph is there, and how long frames take while it scrolls and pods change.
-import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { workload } from '../../daemon/apimachinery/testing/objects.ts';
 import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { pods } from '../../daemon/apimachinery/types/resources.ts';
@@ -8,6 +8,7 @@ import { startCluster } from '../../dist/testing.js';
 import { openPage, startChromium, startConsole } from '../integration/console/harness.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { figure, printHeader, printRow } from './common/markdown.ts';
+import { residentMebibytes } from './common/processes.ts';
 import { sized } from './common/size.ts';
 
 const apps = sized(250, 2);
@@ -17,20 +18,10 @@ const seconds = sized(10, 1);
 
 /** No scheduler takes these pods: 5,000 on simulated nodes take minutes to start, so the benchmark writes their status. */
 function app(index: number): object[] {
-  const metadata = { name: `app-${index}` };
-  const labels = { app: metadata.name };
-  const template = {
-    metadata: { labels },
-    spec: { schedulerName: 'none', containers: [{ name: 'main', image: 'app:1' }] },
-  };
+  const name = `app-${index}`;
   return [
-    {
-      apiVersion: 'apps/v1',
-      kind: 'Deployment',
-      metadata,
-      spec: { replicas, selector: { matchLabels: labels }, template },
-    },
-    { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: labels, ports: [{ port: 80 }] } },
+    { apiVersion: 'apps/v1', kind: 'Deployment', ...workload(name, { replicas }, { schedulerName: 'none' }) },
+    { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec: { selector: { app: name }, ports: [{ port: 80 }] } },
   ];
 }
 
@@ -95,9 +86,8 @@ await withCleanUp(async (scope) => {
   printRow([`scrolling while ${changesPerSecond} pods change each second`, ...(await frames())]);
   await Promise.all(changes);
 
-  const residentKib = Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${running.pid}/status`, 'utf8'))?.[1]);
   printHeader(['', 'value']);
   printRow(['seconds from the command to the graph', figure(startSeconds)]);
   printRow(['elements in the document', String(await page.locator('*').count())]);
-  printRow(['MiB of balsactl', figure(residentKib / 1024)]);
+  printRow(['MiB of balsactl', figure(residentMebibytes(running.pid))]);
 });

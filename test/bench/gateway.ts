@@ -4,9 +4,9 @@
 // and the best of 2 runs of 5 s counts.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { installOnHost } from '../../scripts/lib/debian.ts';
+import { serverPair } from '../harness/server-pair.ts';
 import { createTestNode, eventually } from '../harness/test-node.ts';
 import { withCleanUp } from './common/clean-up.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
@@ -53,12 +53,7 @@ await withCleanUp(async (scope) => {
   const routes = (count: number, service: string, tagged = false) =>
     Array.from({ length: count }, (_, index) => httpRoute(index, service, tagged));
 
-  const now = new Date();
-  const pair = await issue(
-    await createCa('bench', now),
-    { commonName: 'bench', names: ['*.bench.test'], usages: ['server'], days: 1 },
-    now,
-  );
+  const pair = await serverPair('*.bench.test');
   await run('upstream', 'haproxy', '-db', '-f', file('upstream.cfg', upstreamConfig(address)));
   await node.start();
   await apply(crds);
@@ -99,14 +94,8 @@ await withCleanUp(async (scope) => {
         }
       const [ours, theirs] = best;
       const title = `${scheme.toUpperCase()}, ${count === 1 ? 'one route' : `${figure(count)} routes`}`;
-      printRow([
-        title,
-        figure(ours.rate),
-        figure(theirs.rate),
-        ratio(ours.rate, theirs.rate),
-        figure(ours.cpu),
-        figure(theirs.cpu),
-      ]);
+      const rates = [figure(ours.rate), figure(theirs.rate), ratio(ours.rate, theirs.rate)];
+      printRow([title, ...rates, figure(ours.cpu), figure(theirs.cpu)]);
     }
   }
 

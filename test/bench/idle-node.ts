@@ -7,6 +7,7 @@ import { leases } from '../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient } from '../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../daemon/client/kubeconfig.ts';
 import { every } from '../../daemon/lib/periodic.ts';
+import { joinFlags } from '../harness/cluster.ts';
 import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { startReceiver } from '../harness/receiver.ts';
 import type { TestNode } from '../harness/test-node.ts';
@@ -54,7 +55,7 @@ async function countBytes(scope: Scope): Promise<void> {
   const [idle, loaded, server, agent] = ['idle', 'loaded', 'server', 'agent'].map((name) => testbed.host(name));
   const [idleDisk, loadedDisk] = [idle, loaded].map(mountCountedDisk);
   for (const node of [idle, loaded, server]) await node.start();
-  await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
+  await agent.start(undefined, await joinFlags(server));
   await addLoad(scope, loaded);
   await delay(settleMs);
 

@@ -30,13 +30,11 @@ function report(what: string, amount: number, unit: string): void {
 
 class Bench {
   readonly store: NativeStore;
-  readonly path: string;
-  #index: number;
+  readonly path = mkdtempSync(join(tmpdir(), 'balsa-bench-'));
+  #index = 0;
 
   constructor(walSync: 'always' | 'never') {
-    this.path = mkdtempSync(join(tmpdir(), 'balsa-bench-'));
     this.store = openStore(this.path, { walSync });
-    this.#index = 0;
   }
 
   entries(commands: readonly Buffer[]) {
@@ -58,16 +56,16 @@ class Bench {
   }
 }
 
-/** Repeats for about a second; returns how often a second. */
-function rate(work: () => void, batch = 1): number {
+/** Repeats `work` for about a second. */
+function reportRate(what: string, work: () => void): void {
   for (let i = 0; i < 3; i++) work();
   const from = process.hrtime.bigint();
   let done = 0;
   do {
     work();
-    done += batch;
+    done++;
   } while (seconds(from) < sized(1, 0.01));
-  return done / seconds(from);
+  report(what, done / seconds(from), '/s');
 }
 
 async function puts(): Promise<void> {
@@ -83,10 +81,9 @@ async function puts(): Promise<void> {
     bench.end();
   }
   const bench = new Bench('never');
-  let next = 0;
   const commands = Array.from({ length: 20_000 }, (_, i) => putOf(keyOf(i), value));
   const from = process.hrtime.bigint();
-  for (; next < commands.length; next += 100) {
+  for (let next = 0; next < commands.length; next += 100) {
     bench.store.apply(bench.entries(commands.slice(next, next + 100)), { raftTerm: 1 });
   }
   report('apply alone of 1 KiB puts, batches of 100', commands.length / seconds(from), '/s');
@@ -107,44 +104,18 @@ async function reads(): Promise<void> {
   let at = 0;
   const hot = () => keys[at++ % 1000] as Buffer;
   const cold = () => keys[(at++ * 7919) % keys.length] as Buffer;
-  report(
-    'point gets of 1 KiB, hot',
-    rate(() => store.get(hot())),
-    '/s',
-  );
-  report(
-    'point gets of 1 KiB, over 30 MiB',
-    rate(() => store.get(cold())),
-    '/s',
-  );
-  report(
-    'point gets, encoded',
-    rate(() => store.rangeEncoded(requests[at++ % 1000] as Buffer, 1)),
-    '/s',
-  );
+  reportRate('point gets of 1 KiB, hot', () => store.get(hot()));
+  reportRate('point gets of 1 KiB, over 30 MiB', () => store.get(cold()));
+  reportRate('point gets, encoded', () => store.rangeEncoded(requests[at++ % 1000] as Buffer, 1));
   for (const limit of [1000, 3000]) {
     const request = { key: Buffer.from('/list/'), rangeEnd: keys[limit] as Buffer };
     const encoded = Buffer.concat([bytesField(1, request.key), bytesField(2, request.rangeEnd)]);
-    report(
-      `lists of ${limit} x 1 KiB, packed`,
-      rate(() => store.rangePacked(request)),
-      '/s',
-    );
-    report(
-      `lists of ${limit} x 1 KiB, as objects`,
-      rate(() => store.range(request)),
-      '/s',
-    );
-    report(
-      `lists of ${limit} x 1 KiB, encoded`,
-      rate(() => store.rangeEncoded(encoded, 1)),
-      '/s',
-    );
+    reportRate(`lists of ${limit} x 1 KiB, packed`, () => store.rangePacked(request));
+    reportRate(`lists of ${limit} x 1 KiB, as objects`, () => store.range(request));
+    reportRate(`lists of ${limit} x 1 KiB, encoded`, () => store.rangeEncoded(encoded, 1));
   }
-  report(
-    'pages of 500 of 30,000 keys',
-    rate(() => store.rangePacked({ key: Buffer.from('/list/'), rangeEnd: Buffer.from('/list0'), limit: 500 })),
-    '/s',
+  reportRate('pages of 500 of 30,000 keys', () =>
+    store.rangePacked({ key: Buffer.from('/list/'), rangeEnd: Buffer.from('/list0'), limit: 500 }),
   );
   bench.end();
 }

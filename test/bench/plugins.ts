@@ -1,5 +1,4 @@
 // What an admission plug-in adds to the create of a pod on Balsa, and what the same logic as a webhook adds on kube-apiserver.
-import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { newCa, servingCertificate } from '../../daemon/api/testing/certificates.ts';
@@ -14,9 +13,14 @@ import {
   pods,
   validatingwebhookconfigurations,
 } from '../../sdk/index.ts';
-import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { withCleanUp } from './common/clean-up.ts';
-import { ControlPlane, kubernetesVersions, nodeAddress, startBalsa, startKubernetes } from './common/control-planes.ts';
+import {
+  ControlPlane,
+  enterControlPlaneNetwork,
+  kubernetesVersions,
+  startBalsa,
+  startKubernetes,
+} from './common/control-planes.ts';
 import { buildGoProgram, goFlags } from './common/go.ts';
 import { figure, printHeader, printNote, printRow } from './common/markdown.ts';
 import { Options } from './common/options.ts';
@@ -31,8 +35,7 @@ const path = (relative: string): string => join(import.meta.dirname, relative);
 // Downloads come first: the private network has no way out.
 const webhook = sides.has('kubernetes') ? buildGoProgram('webhook', [path('plugins/webhook.go')]) : '';
 const peer = sides.has('kubernetes') ? `; ${kubernetesVersions()}` : '';
-enterPrivateNetwork(import.meta.url);
-execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
+enterControlPlaneNetwork(import.meta.url);
 
 /** Each is a namespace, whose labels select the hooks. */
 const cases = { none: [], validate: ['validate'], mutate: ['mutate'], both: ['mutate', 'validate'] } as const;

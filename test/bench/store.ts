@@ -4,22 +4,15 @@
 // The gRPC clients write values of 256 bytes, and both stores sync to disk. A rate is the median of three rounds, and
 // the election time the median of five. The client limits Balsa's gets, ranges and events.
 
-import { parseArgs } from 'node:util';
+import { setTimeout as delay } from 'node:timers/promises';
 import { GrpcSession } from '../../daemon/transport/grpc/client.ts';
 import { LeaseGrantRequest, WatchRequest } from '../../proto/generated/etcd/messages.ts';
+import { stopProcess } from '../harness/commands.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
+import { Options } from './common/options.ts';
 import { residentMebibytes, versionOf } from './common/processes.ts';
 import { sized } from './common/size.ts';
-import {
-  type Cluster,
-  cleanUp,
-  kill,
-  leaderOf,
-  processorTime,
-  startBalsa,
-  startEtcd,
-  statusOf,
-} from './store/cluster.ts';
+import { type Cluster, cleanUp, leaderOf, processorTime, startBalsa, startEtcd, statusOf } from './store/cluster.ts';
 import { GrpcLoad } from './store/load.ts';
 import { createOf, putOf, putPath, putsOf, rangeOf, rangePath, txnPath } from './store/requests.ts';
 
@@ -35,16 +28,9 @@ const catchUpMebibytes = sized(1024, 8);
 const manyWatchers = sized(10_000, 200);
 const elections = sized(5, 1);
 
-const { values: options } = parseArgs({
-  options: {
-    only: { type: 'string' },
-    nodes: { type: 'string', default: '1,3' },
-    clients: { type: 'string', default: '64' },
-    profile: { type: 'string' },
-  },
-});
-
-const clients = Number(options.clients);
+const options = new Options(['only', 'nodes', 'clients', 'profile']);
+const clients = options.count('clients', 64);
+const profile = options.text('profile');
 
 interface Figure {
   readonly value: number;
@@ -147,7 +133,7 @@ async function fanOut(cluster: Cluster, watchers: number): Promise<Figure> {
       },
     });
   }
-  while (created < watchers) await new Promise((resolve) => setTimeout(resolve, 10));
+  while (created < watchers) await delay(10);
   const writeFor = (milliseconds: number) =>
     new Promise<void>((resolve) => {
       end = performance.now() + milliseconds;
@@ -196,12 +182,12 @@ async function election(cluster: Cluster, start: () => Promise<Cluster>): Promis
     if (round > 0) current = await start();
     const leader = await leaderOf(current.members);
     // Everybody has heard of the leader, and nothing is left to be done.
-    await new Promise((resolve) => setTimeout(resolve, 1000));
+    await delay(1000);
     const started = performance.now();
     leader.process.kill('SIGKILL');
     await leaderOf(current.members.filter((member) => member !== leader));
     times.push(performance.now() - started);
-    await Promise.all(current.members.map((member) => kill(member, 'SIGKILL')));
+    await Promise.all(current.members.map((member) => stopProcess(member.process, 'SIGKILL')));
   }
   return { value: times.sort((a, b) => a - b)[elections >> 1]! };
 }
@@ -227,9 +213,7 @@ async function catchUp(cluster: Cluster): Promise<Figure> {
   const started = performance.now();
   const added = await cluster.grow();
   cluster.members.push(added);
-  while (((await statusOf(added))?.raftAppliedIndex ?? 0n) < wanted) {
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  while (((await statusOf(added))?.raftAppliedIndex ?? 0n) < wanted) await delay(50);
   return { value: (performance.now() - started) / 1000 };
 }
 
@@ -276,22 +260,14 @@ const lines: readonly Line[] = [
 ];
 
 const electionId = 'elect';
-const wanted = options.only?.split(',');
-const known = [...lines.map(({ id }) => id), electionId];
-const unknown = wanted?.filter((id) => !known.includes(id)) ?? [];
-if (unknown.length > 0) {
-  console.error(`there is no ${unknown.join(', ')}: --only takes ${known.join(', ')}`);
-  process.exit(2);
-}
-const isWanted = (id: string) => wanted?.includes(id) ?? true;
+const wanted = options.choices('only', [...lines.map(({ id }) => id), electionId]);
 
 type Start = (size: number) => Promise<Cluster>;
-const systems: readonly Start[] = [(size) => startBalsa(size, options.profile), startEtcd];
 
 async function stop(cluster: Cluster): Promise<void> {
   // A profile is written by a process that ends by itself.
   await Promise.all(
-    cluster.members.map((member) => kill(member, options.profile === undefined ? 'SIGKILL' : 'SIGTERM')),
+    cluster.members.map((member) => stopProcess(member.process, profile === undefined ? 'SIGKILL' : 'SIGTERM')),
   );
 }
 
@@ -316,7 +292,7 @@ async function measureInRounds(cluster: Cluster, due: readonly Line[]): Promise<
 
 async function measure(start: Start, size: number): Promise<Map<string, Figure>> {
   const figures = new Map<string, Figure>();
-  const due = lines.filter((line) => line.sizes.includes(size) && isWanted(line.id));
+  const due = lines.filter((line) => line.sizes.includes(size) && wanted.has(line.id));
   const together = due.filter((line) => !line.alone);
   if (together.length > 0) {
     const cluster = await start(size);
@@ -338,7 +314,7 @@ async function measure(start: Start, size: number): Promise<Map<string, Figure>>
     figures.set(line.name, await line.measure(cluster));
     await stop(cluster);
   }
-  if (size === 3 && isWanted(electionId)) {
+  if (size === 3 && wanted.has(electionId)) {
     figures.set('ms to elect a leader after `kill -9`', await election(await start(3), () => start(3)));
   }
   return figures;
@@ -347,8 +323,8 @@ async function measure(start: Start, size: number): Promise<Map<string, Figure>>
 printNote(`etcd ${versionOf('etcd')}; ${clients} clients over ${connections} connections.`);
 
 try {
-  for (const size of options.nodes.split(',').map(Number)) {
-    const [balsa, etcd] = [await measure(systems[0]!, size), await measure(systems[1]!, size)];
+  for (const size of options.counts('nodes', [1, 3])) {
+    const [balsa, etcd] = [await measure((count) => startBalsa(count, profile), size), await measure(startEtcd, size)];
     if (balsa.size === 0) continue;
     const members = size === 1 ? '1 member' : `${size} members`;
     printHeader([members, 'Balsa', 'etcd', 'ratio', 'Balsa, CPU µs', 'etcd, CPU µs']);

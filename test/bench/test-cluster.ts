@@ -2,22 +2,26 @@
 //
 // The time runs from a new process until its nodes are Ready, as the median of five. The peer's etcd runs without
 // fsync, and the peer has no controllers or nodes.
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { enterPrivateNetwork } from '../harness/private-network.ts';
 import { withCleanUp } from './common/clean-up.ts';
-import { apiUrl, ControlPlane, kubernetesVersions, nodeAddress, prepareApiserver } from './common/control-planes.ts';
+import {
+  apiUrl,
+  ControlPlane,
+  enterControlPlaneNetwork,
+  kubernetesVersions,
+  prepareApiserver,
+} from './common/control-planes.ts';
 import { figure, printHeader, printNote, printRow, ratio } from './common/markdown.ts';
 import { sized } from './common/size.ts';
 
 const rounds = sized(5, 1);
 // Downloads come first: the private network has no way out.
 const peer = kubernetesVersions();
-enterPrivateNetwork(import.meta.url);
-execFileSync('ip', ['address', 'add', `${nodeAddress}/32`, 'dev', 'lo']);
+enterControlPlaneNetwork(import.meta.url);
 
 /** Milliseconds from before the import until all are ready, in a new process. */
 async function timeBalsa(nodes: number, clusters = 1): Promise<number> {

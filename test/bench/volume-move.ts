@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpackPackages } from '../../scripts/lib/debian.ts';
+import { joinFlags } from '../harness/cluster.ts';
 import { createTestNodes, eventually, type TestNode } from '../harness/test-node.ts';
 import { claim, deploymentWithClaim, volumeOf } from '../harness/volumes.ts';
 import { type Scope, withCleanUp } from './common/clean-up.ts';
@@ -84,7 +85,7 @@ await withCleanUp(async (scope) => {
   const nodes = createTestNodes(scope, 2, '--eviction-hard=nodefs.available<1Gi');
   const [server, agent] = nodes;
   await server.start();
-  agent.configure(`--join=${server.namespace.address}`, `--token=${await server.createToken()}`);
+  agent.configure(...(await joinFlags(server)));
   await agent.start();
   const ssh = new Map([
     [server, await startSshd(scope, server)],
@@ -93,15 +94,8 @@ await withCleanUp(async (scope) => {
 
   async function plainRsync(path: string, from: TestNode, to: TestNode) {
     const copy = join(to.directory, 'copy');
-    const rsync = [
-      'rsync',
-      '-aHAXS',
-      '--numeric-ids',
-      '-e',
-      ssh.get(from)!,
-      `${from.namespace.address}:${path}/`,
-      copy,
-    ];
+    const source = `${from.namespace.address}:${path}/`;
+    const rsync = ['rsync', '-aHAXS', '--numeric-ids', '-e', ssh.get(from)!, source, copy];
     const cost = await timed(async () => {
       await to.namespace.exec(rsync, { timeout: 3_600_000 });
       await to.namespace.exec(['sync', '-f', copy], { timeout: 3_600_000 });
@@ -124,8 +118,7 @@ await withCleanUp(async (scope) => {
     }, 500);
     const move = await timed(async () => {
       began = uptime();
-      const { code, stderr } = await server.balsactl('volume', 'move', name, '--to', to.name);
-      if (code !== 0) throw new Error(stderr);
+      await server.balsactlOutput('volume', 'move', name, '--to', to.name);
     }).finally(() => clearInterval(sampler));
     const { path } = await volumeOf(server, name);
     const stopped = uptimeIn(join(path, 'stopped'));

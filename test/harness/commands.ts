@@ -1,4 +1,7 @@
-import { type ChildProcess, execFile, execFileSync } from 'node:child_process';
+import { type ChildProcess, execFile, execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { signalProcess } from '../../daemon/lib/processes.ts';
 
 export interface CommandResult {
   /** -1 if the program did not start, or a signal or the timeout ended it. */
@@ -41,17 +44,29 @@ export function runCommand(
   });
 }
 
+/** Returns the output of a command that has succeeded. A failure throws with what it said. */
+export function outputOf(command: string, { code, stdout, stderr }: CommandResult): string {
+  if (code !== 0) throw new Error(`${command}: exit ${code}\n${stdout}${stderr}`);
+  return stdout;
+}
+
 /** Runs a shell script and returns its output. The first command that fails throws. */
 export const sh = (script: string, cwd?: string): string =>
   execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
 
+/** Runs this program, which is `file`, again as the last words of `wrapper`. Returns its exit code. */
+export function runAgain(file: string, [program, ...args]: readonly string[], variables: NodeJS.ProcessEnv): number {
+  const command = [process.execPath, ...process.execArgv, fileURLToPath(file), ...process.argv.slice(2)];
+  const env = { ...process.env, ...variables };
+  return spawnSync(program!, [...args, ...command], { env, stdio: 'inherit' }).status ?? 1;
+}
+
 /** Kills those of the processes that still run, in the given order. */
 export function killProcesses(pids: readonly number[], signal: NodeJS.Signals = 'SIGKILL'): void {
-  for (const pid of pids) {
-    try {
-      process.kill(pid, signal);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-    }
-  }
+  for (const pid of pids) signalProcess(pid, signal);
+}
+
+/** Signals a child, unless it has ended, and waits for its end. */
+export async function stopProcess(child: ChildProcess, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+  if (child.kill(signal)) await once(child, 'exit');
 }

@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { killMember, spawnMember } from './etcd-member.ts';
+import { until } from '../../daemon/lib/testing/eventually.ts';
+import { stopProcess } from './commands.ts';
+import { spawnMember } from './etcd-member.ts';
 import { freePorts } from './free-ports.ts';
 import { debianEtcdDirectory } from './test-etcd.ts';
 
@@ -29,20 +31,16 @@ async function startMember(
   dataDir: string,
 ): Promise<DebianEtcd> {
   const etcd = spawnMember('etcd', [], { name, peer, dataDir, clientUrl: `http://${endpoint}`, cluster: all });
-  for (;;) {
+  const health = async () => (await (await fetch(`http://${endpoint}/health`)).json()) as { health: string };
+  await until(async () => {
     if (etcd.exitCode !== null) throw new Error(`etcd ended with ${etcd.exitCode}`);
-    try {
-      const { health } = (await (await fetch(`http://${endpoint}/health`)).json()) as { health: string };
-      if (health === 'true') break;
-    } catch {
-      // It does not listen yet.
-    }
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+    // The request fails while it does not listen yet.
+    return (await health().catch(() => undefined))?.health === 'true';
+  }, 50);
   return {
     endpoint,
     async stop() {
-      await killMember(etcd);
+      await stopProcess(etcd);
       rmSync(dataDir, { recursive: true });
     },
   };

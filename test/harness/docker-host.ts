@@ -1,12 +1,11 @@
 // A host that runs dockerd, with network, mounts, processes and cgroups of its own.
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lacksCapSysResource } from '../../daemon/kubelet/runtime/containerd/config.ts';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
-import { type CommandResult, runCommand } from './commands.ts';
+import { type CommandResult, outputOf, runCommand, stopProcess } from './commands.ts';
 import { addDockerToPath } from './docker-programs.ts';
 import { type Namespace, Switch } from './namespace.ts';
 import { destroyCgroups, inCgroups, makeCgroups, weighAsHost } from './own-cgroups.ts';
@@ -63,21 +62,15 @@ export async function startDockerHost(prefix: string): Promise<DockerHost> {
   const log = openSync(join(directory, 'dockerd.log'), 'w');
   const own = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-ec', boot, join(directory, 'daemon.json')];
   const daemon = spawn(...namespace.enter(inCgroups(cgroups, own)), { stdio: ['ignore', log, log] });
-  const ended = once(daemon, 'exit');
 
   const env = { ...process.env, HOME: directory, DOCKER_HOST: socket, KUBECONFIG: join(directory, 'admin.kubeconfig') };
   const host: DockerHost = {
     directory,
     namespace,
     try: (...command) => runCommand(...namespace.enter(command), { env, timeout: 1_800_000 }),
-    async run(...command) {
-      const { code, stdout, stderr } = await host.try(...command);
-      if (code !== 0) throw new Error(`${command.join(' ')}: exit ${code}\n${stdout}${stderr}`);
-      return stdout.trim();
-    },
+    run: async (...command) => outputOf(command.join(' '), await host.try(...command)).trim(),
     async destroy() {
-      daemon.kill('SIGKILL');
-      await ended;
+      await stopProcess(daemon);
       await destroyCgroups(cgroups);
       namespace.destroy();
       wires.destroy();

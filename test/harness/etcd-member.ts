@@ -1,5 +1,4 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 
 export interface EtcdPeer {
   readonly name: string;
@@ -31,8 +30,4 @@ export function spawnMember(program: string, args: readonly string[], member: Et
     '--log-level=error',
   ];
   return spawn(program, [...args, ...flags], { stdio: 'ignore' });
-}
-
-export async function killMember(child: ChildProcess): Promise<void> {
-  if (child.kill('SIGKILL')) await once(child, 'exit');
 }

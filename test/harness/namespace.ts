@@ -1,7 +1,8 @@
 import { execFile, execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { feed, killProcesses } from './commands.ts';
+import { feed, killProcesses, sh } from './commands.ts';
+import { allProcesses, procLink } from './processes.ts';
 
 const run = promisify(execFile);
 
@@ -23,21 +24,8 @@ const ip = (...args: string[]): void => void execFileSync('ip', args, { stdio: [
 
 /** Processes whose network namespace is the one that `name` stands for. */
 function processesInside(name: string): number[] {
-  const wanted = readlinkOf(`/run/netns/${name}`);
-  return readdirSync('/proc')
-    .filter((entry) => /^\d+$/.test(entry))
-    .map(Number)
-    .filter((pid) => {
-      try {
-        return readlinkSync(`/proc/${pid}/ns/net`) === wanted;
-      } catch {
-        return false; // It has ended meanwhile.
-      }
-    });
-}
-
-function readlinkOf(path: string): string {
-  return execFileSync('nsenter', [`--net=${path}`, 'readlink', '/proc/self/ns/net'], { encoding: 'utf8' }).trim();
+  const wanted = sh(`nsenter --net=/run/netns/${name} readlink /proc/self/ns/net`).trim();
+  return allProcesses().filter((pid) => procLink(pid, 'ns/net') === wanted);
 }
 
 /** A switch that namespaces are plugged into: a bridge in a namespace of its own, so that the host's network stays untouched. */

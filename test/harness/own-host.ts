@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -6,12 +6,13 @@ import { fileURLToPath } from 'node:url';
 import type { TAP } from 'tap';
 import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { spawnTest } from './child-test.ts';
+import { runAgain } from './commands.ts';
 import { destroyCgroups, inCgroups, makeCgroups, weighAsHost } from './own-cgroups.ts';
 
 const marker = 'BALSA_OWN_HOST';
-const unshare = ['--net', '--mount', '--propagation=private', '--pid', '--kill-child', '--mount-proc'];
-/** The shell stays as process 1, to reap orphans, also while an interrupted program cleans up. */
-const init = ['sh', '-c', 'trap "" INT; "$@" & wait $!', 'sh'];
+/** The last arguments of unshare. The shell stays as process 1, to reap orphans, also while an interrupted program cleans up. */
+export const ownProcesses = ['--pid', '--kill-child', '--mount-proc', 'sh', '-c', 'trap "" INT; "$@" & wait $!', 'sh'];
+const unshare = ['unshare', '--net', '--mount', '--propagation=private', ...ownProcesses];
 
 const mount = (...args: string[]): void => void execFileSync('mount', ['--no-mtab', ...args]);
 
@@ -44,8 +45,8 @@ export function onOwnHost(t: TAP, testFile: string, timeoutMs: number): boolean 
     return true;
   }
   const directory = temporaryDirectory(t);
-  const command = [...unshare, ...init, process.execPath, ...process.execArgv, fileURLToPath(testFile)];
-  spawnTest(t, 'on its own host', ['unshare', ...command], { env: { [marker]: directory }, timeout: timeoutMs });
+  const command = [...unshare, process.execPath, ...process.execArgv, fileURLToPath(testFile)];
+  spawnTest(t, 'on its own host', command, { env: { [marker]: directory }, timeout: timeoutMs });
   return false;
 }
 
@@ -59,15 +60,12 @@ export async function enterOwnHost(file: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'balsa-host-'));
   const cgroups = makeCgroups(basename(directory));
   weighAsHost(cgroups);
-  const command = [process.execPath, ...process.execArgv, fileURLToPath(file), ...process.argv.slice(2)];
-  const [program, ...args] = inCgroups(cgroups, ['unshare', ...unshare, ...init, ...command]);
   // The child gets a terminal's interrupt too, and this process cleans up after it.
   process.on('SIGINT', () => {});
-  const env = { ...process.env, [marker]: directory };
-  const { status } = spawnSync(program, args, { env, stdio: 'inherit' });
+  const status = runAgain(file, inCgroups(cgroups, unshare), { [marker]: directory });
   rmSync(directory, { recursive: true, force: true });
   await destroyCgroups(cgroups);
-  process.exit(status ?? 1);
+  process.exit(status);
 }
 
 export const isOnOwnHost = (): boolean => process.env[marker] !== undefined;

@@ -1,14 +1,15 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { TAP } from 'tap';
 import { spawnTest } from './child-test.ts';
+import { runAgain } from './commands.ts';
 import { isFullRun } from './short-form.ts';
 
 const marker = 'BALSA_PRIVATE_NETWORK';
 
 /** Milliseconds for one file; the full run tries more cases, and emulated machines are slow. */
 const timeoutMs = (): number => (isFullRun ? 3_000_000 : 600_000) * Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
-const unshare = ['--net', '--mount', '--propagation', 'private'] as const;
+const unshare = ['unshare', '--net', '--mount', '--propagation', 'private'] as const;
 
 /**
  * Runs a test file in network and mount namespaces of its own, which vanish with its processes, however they end: nothing of
@@ -22,23 +23,15 @@ export function inPrivateNetwork(t: TAP, testFile: string): boolean {
     enter();
     return true;
   }
-  const command = ['unshare', ...unshare, process.execPath, ...process.execArgv, fileURLToPath(testFile)];
+  const command = [...unshare, process.execPath, ...process.execArgv, fileURLToPath(testFile)];
   spawnTest(t, 'in a network of its own', command, { env: { [marker]: '1' }, timeout: timeoutMs() });
   return false;
 }
 
 /** The same for a program; does not return outside. */
 export function enterPrivateNetwork(file: string): void {
-  if (process.env[marker] !== undefined) {
-    enter();
-    return;
-  }
-  const command = [process.execPath, ...process.execArgv, fileURLToPath(file), ...process.argv.slice(2)];
-  const { status } = spawnSync('unshare', [...unshare, ...command], {
-    env: { ...process.env, [marker]: '1' },
-    stdio: 'inherit',
-  });
-  process.exit(status ?? 1);
+  if (process.env[marker] === undefined) process.exit(runAgain(file, unshare, { [marker]: '1' }));
+  enter();
 }
 
 function enter(): void {

@@ -2,6 +2,7 @@ import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { unmountBelow } from '../../daemon/host/mount-table.ts';
+import { stopProcess } from './commands.ts';
 import { typeScriptFlags } from './typescript-flags.ts';
 
 /** Stands in for a hard NFS mount whose server comes and goes. */
@@ -24,7 +25,6 @@ export async function mountShare(path: string): Promise<Share> {
     stdio: [...stdio, 'ipc'],
   });
   closeSync(device);
-  const exited = once(server, 'exit');
   const setFrozen = async (isFrozen: boolean): Promise<void> => {
     server.send(isFrozen);
     await once(server, 'message');
@@ -34,8 +34,7 @@ export async function mountShare(path: string): Promise<Share> {
     freeze: () => setFrozen(true),
     thaw: () => setFrozen(false),
     async remove() {
-      server.kill('SIGKILL');
-      await exited;
+      await stopProcess(server);
       await unmountBelow(path);
     },
   };

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { writePair } from '../../daemon/pki/pki.ts';
 import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
-import { type EtcdMember, killMember, memberFlags, spawnMember } from './etcd-member.ts';
+import { stopProcess } from './commands.ts';
+import { type EtcdMember, memberFlags, spawnMember } from './etcd-member.ts';
 import { fetched } from './fetched-programs.ts';
 
 /** `BALSA_TEST_STORE=etcd` gives every test cluster an external etcd. */
@@ -66,7 +67,7 @@ export class TestEtcd {
 
   /** Kills all members, and deletes their data. */
   async wipe(): Promise<void> {
-    for (const child of this.#processes.splice(0)) await killMember(child);
+    for (const child of this.#processes.splice(0)) await stopProcess(child);
     for (const i of this.#members) rmSync(join(this.directory, `m${i}`), { recursive: true, force: true });
   }
 

@@ -1,29 +1,20 @@
 import '../../daemon/lib/bigint-json.ts';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  rmSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { defaultCniBinDir } from '../../daemon/config/cni-bin-dir.ts';
 import { defaultDataDir, defaultRunDir } from '../../daemon/config/default-directories.ts';
+import { commandLineOf } from '../../daemon/lib/processes.ts';
 import { eventually, slowness } from '../../daemon/lib/testing/eventually.ts';
 import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { nodeOptions } from '../../scripts/node-options.mjs';
-import { type CommandResult, killProcesses, runCommand } from './commands.ts';
+import { type CommandResult, killProcesses, outputOf, runCommand } from './commands.ts';
 import { type Namespace, Switch, unmountBelow } from './namespace.ts';
 import { OtherRuntime, otherRuntime, type RuntimePlace } from './other-runtime.ts';
 import { isOnOwnHost } from './own-host.ts';
+import { allProcesses, procLink, withDescendants } from './processes.ts';
 import { onEtcd, TestEtcd } from './test-etcd.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -116,13 +107,14 @@ export class TestNode {
     return this.#ended;
   }
 
+  /** The flags that say which node this is, as `balsactl snapshot restore` needs them too. */
+  get identityFlags(): string[] {
+    const address = this.#detectsAddress ? [] : [`--node-ip=${this.namespace.address}`];
+    return [`--data-dir=${this.dataDir}`, `--node-name=${this.name}`, ...address];
+  }
+
   #ownFlags(): string[] {
-    return [
-      `--data-dir=${this.dataDir}`,
-      `--run-dir=${this.runDir}`,
-      `--node-name=${this.name}`,
-      ...(this.#detectsAddress ? [] : [`--node-ip=${this.namespace.address}`]),
-    ];
+    return [...this.identityFlags, `--run-dir=${this.runDir}`];
   }
 
   /** Runs a command of balsad's beside the daemon, such as `leave`; yields what it says. A failure throws that. */
@@ -258,11 +250,8 @@ export class TestNode {
   }
 
   /** Like `balsactl`, but returns the standard output, and a failure throws with what balsactl said. */
-  readonly balsactlOutput = async (...args: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await this.balsactl(...args);
-    if (code !== 0) throw new Error(`balsactl ${args.join(' ')}: exit ${code}\n${stdout}${stderr}`);
-    return stdout;
-  };
+  readonly balsactlOutput = async (...args: string[]): Promise<string> =>
+    outputOf(`balsactl ${args.join(' ')}`, await this.balsactl(...args));
 
   /** Returns a token with which a node of that role joins this server. */
   async createToken(role: 'agent' | 'server' = 'agent'): Promise<string> {
@@ -283,34 +272,15 @@ export class TestNode {
 
   /** Process ids of all that this node runs: containerd and its shims name our directories on their command lines; containers are the shims' children. */
   ownProcesses(): number[] {
-    const parents = new Map<number, number>();
-    const own = new Set<number>();
-    for (const entry of readdirSync('/proc')) {
-      if (!/^\d+$/.test(entry)) continue;
-      const pid = Number(entry);
-      try {
-        const status = readFileSync(`/proc/${entry}/stat`, 'utf8');
-        parents.set(pid, Number(status.slice(status.lastIndexOf(')') + 2).split(' ')[1]));
-        if (
-          readFileSync(`/proc/${entry}/cmdline`, 'utf8').includes(this.directory) ||
-          readlinkSync(`/proc/${entry}/cwd`).startsWith(this.directory)
-        )
-          own.add(pid);
-      } catch {
-        // It has ended meanwhile, or is a kernel thread.
-      }
-    }
-    own.delete(process.pid);
-    for (let before = -1; before !== own.size;) {
-      before = own.size;
-      for (const [pid, parent] of parents) if (own.has(parent)) own.add(pid);
-    }
-    return [...own];
+    const isOwn = (pid: number) =>
+      commandLineOf(pid).some((word) => word.includes(this.directory)) ||
+      procLink(pid, 'cwd')?.startsWith(this.directory);
+    return withDescendants(allProcesses().filter((pid) => pid !== process.pid && isOwn(pid)));
   }
 }
 
 export interface Teardown {
-  teardown(handler: () => Promise<void>): void;
+  teardown(handler: () => void | Promise<void>): void;
 }
 
 let clusters = 0;
@@ -383,9 +353,7 @@ export function createTestCluster(t: Teardown, count: number, ...flags: string[]
 
 /** A node in a namespace of its own, removed when the test ends, however it ends. Not yet started. */
 export function createTestNode(t: Teardown, ...flags: string[]): TestNode {
-  const [node] = createTestNodes(t, 1, ...flags);
-  if (node === undefined) throw new Error('one node was asked for');
-  return node;
+  return createTestNodes(t, 1, ...flags)[0]!;
 }
 
 /** As `createTestNode`, with the default directories. */

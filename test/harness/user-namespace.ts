@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { chownSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { killProcesses, runCommand } from './commands.ts';
+import { killProcesses, outputOf, runCommand } from './commands.ts';
 import type { Namespace } from './namespace.ts';
 import { destroyCgroups, makeCgroups } from './own-cgroups.ts';
 
@@ -73,14 +73,8 @@ export async function bootUserNamespace(name: string): Promise<UserNamespaceHost
     name,
     address: '10.77.0.2',
     enter,
-    async exec(command, options) {
-      const { code, stdout, stderr } = await runCommand(...enter(command), options);
-      if (code !== 0) throw new Error(`${command.join(' ')}: exit ${code}\n${stderr}`);
-      return stdout;
-    },
+    exec: async (command, options) => outputOf(command.join(' '), await runCommand(...enter(command), options)),
     destroy: () => killProcesses([Number(init)]),
-    async remove() {
-      await destroyCgroups(cgroups);
-    },
+    remove: () => destroyCgroups(cgroups),
   };
 }

@@ -1,12 +1,11 @@
 // The playbooks with the oldest and the newest ansible-core, over ssh and sudo, on hosts where Balsa is a stand-in.
 // The rig `ansible` runs them against real nodes.
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { sh } from '../harness/commands.ts';
-import { type Namespace, Switch } from '../harness/namespace.ts';
 import { inPrivateNetwork } from '../harness/private-network.ts';
+import { MachineSite } from '../harness/sites/machine-site.ts';
 import { Controller, type Inventory, type PlaybookResult } from '../rigs/ansible/controller.ts';
 import { type AnsibleRelease, fetchAnsible, releases } from '../rigs/ansible/releases.ts';
 import { fetchHostPrograms, installer, StandInHost, tokenId, tokenSecret } from '../rigs/ansible/stand-in-hosts.ts';
@@ -25,20 +24,8 @@ interface Run extends PlaybookResult {
 
 /** Starts the servers s1 and s2 and the agent a1, and an administrator's machine with two releases of Balsa. */
 async function startLab(t: Test, release: AnsibleRelease) {
-  const scratch = mkdtempSync(join(tmpdir(), 'balsa-ansible-'));
-  const wires = new Switch('switch', '10.79.6');
-  const namespaces: Namespace[] = [];
-  const hosts: StandInHost[] = [];
-  t.teardown(async () => {
-    for (const host of hosts) await host.stop();
-    for (const namespace of namespaces) namespace.destroy();
-    wires.destroy();
-    rmSync(scratch, { recursive: true });
-  });
-  const plug = (name: string): Namespace => {
-    namespaces.push(wires.plug(name));
-    return namespaces.at(-1)!;
-  };
+  const site = new MachineSite(t, '10.79.6');
+  const scratch = site.share;
 
   const [shared, home, files] = [join(scratch, 'shared'), join(scratch, 'home'), join(scratch, "Balsa's files")];
   for (const directory of [shared, home, files]) mkdirSync(directory);
@@ -51,14 +38,17 @@ async function startLab(t: Test, release: AnsibleRelease) {
   sh("ssh-keygen -q -t ed25519 -N '' -f key", scratch);
 
   const publicKey = readFileSync(join(scratch, 'key.pub'), 'utf8');
+  const hosts: StandInHost[] = [];
   for (const name of ['s1', 's2', 'a1']) {
-    hosts.push(new StandInHost({ name, namespace: plug(name), root: join(scratch, name), shared, publicKey }));
-    await hosts.at(-1)!.start();
+    const host = new StandInHost({ name, namespace: site.plug(name), root: join(scratch, name), shared, publicKey });
+    hosts.push(host);
+    t.teardown(() => host.stop());
+    await host.start();
   }
   const [s1, s2, a1] = hosts as [StandInHost, StandInHost, StandInHost];
   const controller = new Controller({
     ansible: fetchAnsible(release),
-    namespace: plug('admin'),
+    namespace: site.plug('admin'),
     directory: home,
     user: 'debian',
     privateKey: join(scratch, 'key'),

@@ -1,8 +1,8 @@
 // The arm64 archive, installed by install.sh on an emulated arm64 machine with Debian 12's kernel, systemd and cgroup v2.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import { runOnArm64Machine } from '../harness/machines/arm64-machine.ts';
 import { buildArchive } from './build-archive.ts';
 
@@ -47,12 +47,9 @@ ask 'after a restart' 10.96.0.80
 `;
 
 await t.test('install.sh makes a Ready node, and a Deployment answers through its Service', { timeout }, async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-arm64-machine-'));
+  const directory = temporaryDirectory(t);
   const stop = new AbortController();
-  t.teardown(() => {
-    stop.abort();
-    rmSync(directory, { recursive: true });
-  });
+  t.teardown(() => stop.abort());
   const shared = join(directory, 'shared');
   const archive = await buildArchive('arm64', shared);
   writeFileSync(join(shared, 'web.yaml'), manifest);

@@ -1,13 +1,12 @@
 // The arm64 archive under qemu-user, which runs programs but no containers.
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { installOnHost } from '../../scripts/lib/debian.ts';
-import { Switch } from '../harness/namespace.ts';
+import { MachineSite } from '../harness/sites/machine-site.ts';
 import { eventually, requireRoot } from '../harness/test-node.ts';
 import { buildArchive } from './build-archive.ts';
 
@@ -16,14 +15,9 @@ t.setTimeout(2 * timeout);
 requireRoot();
 installOnHost(['qemu-user-static']);
 
-const directory = mkdtempSync(join(tmpdir(), 'balsa-arm64-'));
-const wires = new Switch(`balsa-sw-arm-${process.pid}`, '10.79.2');
-const network = wires.plug(`balsa-arm-${process.pid}`);
-t.teardown(() => {
-  network.destroy();
-  wires.destroy();
-  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
-});
+const site = new MachineSite(t, '10.79.2');
+const directory = site.share;
+const network = site.plug('arm');
 
 const archive = await buildArchive('arm64', directory);
 t.comment(`${basename(archive)}: ${statSync(archive).size} bytes`);
@@ -34,16 +28,8 @@ execFileSync('tar', ['-xzf', archive, '--strip-components=1', '-C', current]);
 /** The command line that runs one of the archive's programs, with the archive at /opt/balsa. */
 function emulated(program: string, ...args: string[]): [string, string[]] {
   const script = 'mount --bind "$0/opt" /opt; cd "$0"; exec qemu-aarch64-static "$@"';
-  return network.enter([
-    'unshare',
-    '--mount',
-    'sh',
-    '-ec',
-    script,
-    directory,
-    `/opt/balsa/current/${program}`,
-    ...args,
-  ]);
+  const command = [`/opt/balsa/current/${program}`, ...args];
+  return network.enter(['unshare', '--mount', 'sh', '-ec', script, directory, ...command]);
 }
 
 async function output(program: string, ...args: string[]): Promise<string> {

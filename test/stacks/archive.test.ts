@@ -5,6 +5,7 @@ import { copyFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { eventuallySucceeds } from '../../daemon/lib/testing/eventually.ts';
+import { sh } from '../harness/commands.ts';
 import type { SystemdHost } from '../harness/machines/systemd-host.ts';
 import { MachineSite } from '../harness/sites/machine-site.ts';
 import { eventually, requireRoot } from '../harness/test-node.ts';
@@ -232,17 +233,10 @@ await t.test('installed from a URL with --join, a second host joins', { timeout 
 
 await t.test('run again it upgrades: pods run on and options are kept', { timeout }, async (t) => {
   // The next release: the same with another version.
-  execFileSync(
-    'sh',
-    [
-      '-ec',
-      `tar -xzf "$0"
+  const makeNext = `tar -xzf ${basename(built)}
     sed -i -zE 's/(\\bversion[0-9]*=\\s*)package_default[0-9]*\\s*\\.\\s*version/\\1"99.0.0"/' balsa/app/balsad.js
-    tar -I 'pigz -1' -cf next.tar.gz balsa && rm -r balsa && sha256sum next.tar.gz >next.tar.gz.sha256`,
-      built,
-    ],
-    { cwd: shared },
-  );
+    tar -I 'pigz -1' -cf next.tar.gz balsa && rm -r balsa && sha256sum next.tar.gz >next.tar.gz.sha256`;
+  sh(makeNext, shared);
   const containers = () =>
     one.sh("balsactl get pods -o 'jsonpath={.items[*].status.containerStatuses[*].containerID}'");
   const before = await eventually('both containers', async () => {

@@ -5,13 +5,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
-import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { runRestic } from '../../daemon/volumes/backups/restic/run-restic.ts';
 import { agentOf } from '../../daemon/volumes/backups/restic/testing/test-gateway.ts';
 import { cached } from '../../scripts/lib/cache.ts';
 import { shippedStack } from '../../scripts/test/shipped-stack.ts';
 import { fetched } from '../harness/fetched-programs.ts';
 import { inPrivateNetwork } from '../harness/private-network.ts';
+import { serverPair } from '../harness/server-pair.ts';
 
 const azuritePackage = 'azurite@3.35.0';
 const azurite = cached('azurite', [azuritePackage], (draft) => {
@@ -43,8 +43,7 @@ function accountSas(): string {
 if (inPrivateNetwork(t, import.meta.url)) {
   sh('mount -t tmpfs own /run');
   sh(`echo 127.0.0.1 ${host} >hosts; mount --bind hosts /etc/hosts`);
-  const ca = await createCa('test', new Date());
-  const pair = await issue(ca, { commonName: host, names: [host], usages: ['server'], days: 1 }, new Date());
+  const pair = await serverPair(host);
   for (const name of ['cert', 'key'] as const) writeFileSync(`/run/${name}.pem`, pair[name]);
   const flags = [
     '--disableTelemetry',
@@ -73,7 +72,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
           location: `azure:backups:/${whose.slice(0, 3)}/${name}`,
           password: 'password',
           env,
-          caCert: ca.cert,
+          caCert: pair.ca,
         };
         await t.rejects(runRestic(repository, ['cat', 'config']), { reason: 'NoRepository' });
         await runRestic(repository, ['init']);

@@ -50,18 +50,9 @@ async function connect(container) {
   await kubectl('config', 'set-cluster', 'balsa', '--server=https://127.0.0.1:6443');
 }
 
+const idling = ['--no-healthcheck', '--entrypoint=sleep', image, 'infinity'];
 /** Runs a container that takes an address which a stopped node had. */
-const takeAddress = (name, network) =>
-  docker(
-    'run',
-    '-d',
-    `--name=${name}`,
-    `--network=${network}`,
-    '--no-healthcheck',
-    '--entrypoint=sleep',
-    image,
-    'infinity',
-  );
+const takeAddress = (name, network) => docker('run', '-d', `--name=${name}`, `--network=${network}`, ...idling);
 
 const archive =
   process.env['BALSA_TEST_ARCHIVE'] ??

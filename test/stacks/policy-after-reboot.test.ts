@@ -15,29 +15,12 @@ t.test('a pod is isolated from its first packet on, also at the new address that
   mkdirSync(shared);
   // Nothing listens there: a packet that gets out is refused at once.
   const script = `timeout 2 wget -O- http://${cluster.outside().address}/ 2>&1 | grep -c refused >>/shared/$HOSTNAME; exec sleep 9999`;
+  const container = { command: ['sh', '-c', script], volumeMounts: [{ name: 'shared', mountPath: '/shared' }] };
+  const volumes = [{ name: 'shared', hostPath: { path: shared } }];
   const probingPod = (name: string) =>
-    pod(
-      name,
-      {
-        containers: [
-          {
-            name,
-            image: 'balsa.local/demo:v1',
-            command: ['sh', '-c', script],
-            volumeMounts: [{ name: 'shared', mountPath: '/shared' }],
-          },
-        ],
-        volumes: [{ name: 'shared', hostPath: { path: shared } }],
-      },
-      { labels: { name } },
-    );
+    pod(name, { image: 'balsa.local/demo:v1', container, volumes }, { labels: { name } });
   const spec = { podSelector: { matchLabels: { name: 'isolated' } }, policyTypes: ['Egress'] };
   const policy = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { name: 'deny' }, spec };
-  const input = JSON.stringify({
-    apiVersion: 'v1',
-    kind: 'List',
-    items: [policy, probingPod('isolated'), probingPod('free')],
-  });
   const gotOut = (name: string, starts: number) =>
     eventually(
       `start ${starts} of ${name}`,
@@ -46,7 +29,7 @@ t.test('a pod is isolated from its first packet on, also at the new address that
     );
 
   await node.start(240_000);
-  await eventually('the pods are created', () => node.apply(input));
+  await eventually('the pods are created', () => node.apply(policy, probingPod('isolated'), probingPod('free')));
   t.same([await gotOut('isolated', 1), await gotOut('free', 1)], ['0', '1']);
   await cutPower(node);
   await node.start(240_000);

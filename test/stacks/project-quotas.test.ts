@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { temporaryDirectory } from '../../daemon/lib/testing/temporary-directory.ts';
 import {
   backingOf,
   makeDirectory,
@@ -19,11 +19,8 @@ t.setTimeout(7_200_000);
 const mkfs = { xfs: 'mkfs.xfs -q', ext4: 'mkfs.ext4 -q -b 4096 -I 256 -O quota,project' };
 
 function mountDisk(t: Test, type: string, options: string): string {
-  const scratch = mkdtempSync(join(tmpdir(), 'balsa-quota-'));
-  t.teardown(() => {
-    unmountBelow(scratch);
-    rmSync(scratch, { recursive: true });
-  });
+  const scratch = temporaryDirectory(t);
+  t.teardown(() => unmountBelow(scratch));
   sh(`cd "$1"; mkdir disk; truncate -s 400M image; ${mkfs[type]} image; mount -o loop,${options} image disk`, scratch);
   return join(scratch, 'disk');
 }

@@ -5,7 +5,6 @@ import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, writeFile
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { eventually } from '../../daemon/lib/testing/eventually.ts';
-import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { backUpDirectory } from '../../daemon/volumes/backups/restic/back-up.ts';
 import { listBackups } from '../../daemon/volumes/backups/restic/backups.ts';
 import { bytesToRestore, restoreDirectory } from '../../daemon/volumes/backups/restic/restore.ts';
@@ -20,6 +19,7 @@ import {
 import { condaEnvironment } from '../../scripts/lib/conda.ts';
 import { fetched } from '../harness/fetched-programs.ts';
 import { manifestOf, writeOddFiles } from '../harness/odd-files.ts';
+import { serverPair } from '../harness/server-pair.ts';
 
 const weed = join(condaEnvironment(['seaweedfs']), 'bin/weed');
 const [sshdPackage, rclone] = [fetched.sshd(), join(fetched.rclone(), 'bin/rclone')];
@@ -119,17 +119,16 @@ await t.test('a directory', async (t) => {
 });
 
 await t.test('a REST server with its own CA', async (t) => {
-  const ca = await createCa('test', new Date());
-  const pair = await issue(ca, { commonName: 'rest', names: ['127.0.0.1'], usages: ['server'], days: 1 }, new Date());
+  const pair = await serverPair('127.0.0.1');
   for (const name of ['cert', 'key']) writeFileSync(`/run/${name}`, pair[name]);
   const flags = ['--addr=127.0.0.1:8000', '--user=u', '--pass=s3cret', '--cert=/run/cert', '--key=/run/key'];
   await serve(t, 8000, rclone, 'serve', 'restic', '--config=/dev/null', ...flags, scratch());
   const location = 'rest:https://u:s3cret@127.0.0.1:8000/';
-  await roundTrip(t, at(location, { caCert: ca.cert }));
+  await roundTrip(t, at(location, { caCert: pair.ca }));
   await failureOf(t, at(location), /unknown authority/);
-  await failureOf(t, at(location.replace('s3cret', 's3cret2'), { caCert: ca.cert }), /401/);
+  await failureOf(t, at(location.replace('s3cret', 's3cret2'), { caCert: pair.ca }), /401/);
   await failureOf(t, at(location.replace('s3cret', 's3cret/s3cret%zz')), /invalid/);
-  writeFileSync('/run/ca', ca.cert);
+  writeFileSync('/run/ca', pair.ca);
   process.env.NODE_EXTRA_CA_CERTS = '/run/ca';
   t.teardown(() => delete process.env.NODE_EXTRA_CA_CERTS);
   t.equal((await listBackups(at(location))).length, 1);

@@ -40,11 +40,6 @@ spec:
 
 export const formatOf = (node: TestNode): number =>
   JSON.parse(readFileSync(join(node.dataDir, 'format.json'), 'utf8')).format;
-export const restoreFlags = (node: TestNode) => [
-  `--data-dir=${node.dataDir}`,
-  `--node-name=${node.name}`,
-  `--node-ip=${node.namespace.address}`,
-];
 export const inDatabase = (server: TestNode, script: string) =>
   server.kubectl(['exec', 'db', '--', 'sh', '-c', script]);
 export const containers = (server: TestNode) => server.kubectl(['get', 'pods', '-o', 'jsonpath={..containerID}']);
@@ -61,9 +56,7 @@ export async function objects(server: TestNode): Promise<unknown> {
 }
 
 export async function history(server: TestNode): Promise<unknown[]> {
-  const { code, stdout, stderr } = await server.balsactl('history', 'secret/password', '--show-secrets', '-o', 'json');
-  if (code !== 0) throw new Error(stderr);
-  return JSON.parse(stdout).changes;
+  return JSON.parse(await server.balsactlOutput('history', 'secret/password', '--show-secrets', '-o', 'json')).changes;
 }
 
 export async function startDatabase(server: TestNode, host: TestNode): Promise<void> {

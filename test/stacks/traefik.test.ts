@@ -1,16 +1,17 @@
 // --ingress-controller on two nodes, with the real Traefik. BALSA_TEST_CHARTS names a directory with k3s's two charts.
 
-import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { dockerArchive, tarOf } from '../../daemon/kubelet/testing/image-archives.ts';
 import { eventuallyWithin } from '../../daemon/lib/testing/eventually.ts';
 import { chartVersion, traefikImage } from '../../daemon/traefik/charts.ts';
-import { createCa, issue } from '../../daemon/transport/tls/certificate.ts';
 import { bundled } from '../../scripts/archive/bundled.ts';
 import { sha256OfFile } from '../../scripts/lib/sha256.ts';
+import { joinFlags } from '../harness/cluster.ts';
+import { sh } from '../harness/commands.ts';
 import { fetched } from '../harness/fetched-programs.ts';
+import { serverPair } from '../harness/server-pair.ts';
 import { createTestNodes, requireRoot } from '../harness/test-node.ts';
 import { helmDirectory } from '../integration/helm/charts.ts';
 
@@ -25,7 +26,6 @@ process.env['PATH'] = `${helmDirectory}:${process.env['PATH']}`;
 const [server, agent] = createTestNodes(t, 2);
 
 async function imageArchive(): Promise<Buffer> {
-  const sh = (script: string): string => execFileSync('sh', ['-ec', script], { encoding: 'utf8' }).trim();
   const program = join(fetched.traefik(), 'bin/traefik');
   // Even a static build may name the system's loader.
   const libraries = sh(`ldd /bin/sh "${program}" || true`).match(/\/lib\S+(?= \()/g) ?? [];
@@ -39,19 +39,9 @@ async function imageArchive(): Promise<Buffer> {
 const until = eventuallyWithin(180_000, 500);
 const kubectl = (words: string) => server.kubectl(words.split(' '));
 const status = async () => (await server.balsactl('status')).stdout;
+const toServer = ['--noproxy', '*', '--connect-to', `::${server.namespace.address}:`];
 const curl = (from, host: string, scheme: string, ...args: string[]) =>
-  from.namespace.exec([
-    'curl',
-    '-sk',
-    '--noproxy',
-    '*',
-    '-m',
-    '3',
-    '--connect-to',
-    `::${server.namespace.address}:`,
-    ...args,
-    `${scheme}://${host}/`,
-  ]);
+  from.namespace.exec(['curl', '-sk', '-m', '3', ...toServer, ...args, `${scheme}://${host}/`]);
 const codeOf = (host: string, scheme = 'http', from = agent) =>
   curl(from, host, scheme, '-o', '/dev/null', '-w', '%{http_code}');
 const answers = (code: string, host: string, scheme = 'http') =>
@@ -90,7 +80,7 @@ spec:
 `;
 
 await server.start();
-agent.configure('--role=agent', `--join=${server.namespace.address}`, `--token=${await server.createToken()}`);
+agent.configure('--role=agent', ...(await joinFlags(server)));
 await agent.start();
 
 await t.test('without the setting, kubectl and the manifests directory name it', async (t) => {
@@ -118,9 +108,7 @@ await t.test('the sites stay up while Traefik has no image', async (t) => {
 });
 
 await t.test("Traefik serves the Ingresses and its own objects on the node's ports", async (t) => {
-  const now = new Date();
-  const subject = { commonName: 'fallback.test', names: ['fallback.test'], usages: ['server'], days: 1 };
-  const { cert, key } = await issue(await createCa('test', now), subject, now);
+  const { cert, key } = await serverPair('fallback.test');
   const stringData = { 'tls.crt': cert, 'tls.key': key };
   await server.apply({
     apiVersion: 'v1',

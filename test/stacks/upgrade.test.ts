@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { smallArchive } from '../../ctl/upgrade/testing/small-archive.ts';
 import { version } from '../../daemon/lib/version.ts';
+import { joinFlags } from '../harness/cluster.ts';
 import { runCommand } from '../harness/commands.ts';
 import { TestEtcd } from '../harness/test-etcd.ts';
 import {
@@ -30,7 +31,6 @@ import {
   inDatabase,
   objects,
   populate,
-  restoreFlags,
   startDatabase,
 } from './stored-data.ts';
 
@@ -107,7 +107,7 @@ async function goBackToSnapshot(
         (step.startsWith('On every node') ? [server, agent] : [server]).map((node) => node.balsad(...args)),
       );
     else {
-      const { code, stderr } = await server.balsactl(...args, ...restoreFlags(server));
+      const { code, stderr } = await server.balsactl(...args, ...server.identityFlags);
       if (code !== 0) throw new Error(`${step}${stderr}`);
     }
   }
@@ -127,8 +127,7 @@ async function upgradeServerAndAgent(t: Test): Promise<void> {
   const { nodes, use } = createNodes(t);
   const [server, agent, spare] = nodes;
   await server.start();
-  const token = (await server.balsactl('token', 'create')).stdout.trim();
-  await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${token}`]);
+  await agent.start(90_000, await joinFlags(server));
   await populate(server, agent);
   const before = await contentsOf(server);
   const snapshot = join(server.directory, 'release.snapshot');
@@ -164,7 +163,7 @@ async function upgradeServerAndAgent(t: Test): Promise<void> {
 
   use(builtPrograms);
   await server.stop();
-  const restored = await spare.balsactl('snapshot', 'restore', snapshot, ...restoreFlags(spare));
+  const restored = await spare.balsactl('snapshot', 'restore', snapshot, ...spare.identityFlags);
   t.equal(restored.code, 0, restored.stderr);
   await spare.start();
   t.strictSame(await objects(spare), before.objects, 'the snapshot has it all');
@@ -208,8 +207,8 @@ async function upgradeThreeServers(t: Test): Promise<void> {
   for (const node of nodes) node.configure('--role=server');
   const [first, ...others] = nodes;
   await first.start();
-  const token = (await first.balsactl('token', 'create', '--role', 'server')).stdout.trim();
-  for (const node of others) await node.start(90_000, [`--join=${first.namespace.address}`, `--token=${token}`]);
+  const joining = await joinFlags(first, 'server');
+  for (const node of others) await node.start(90_000, joining);
 
   const acknowledged: string[] = [];
   let writing = true;

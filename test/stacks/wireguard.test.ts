@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { pod } from '../../daemon/apimachinery/testing/objects.ts';
 import { eventuallyWithin } from '../../daemon/lib/testing/eventually.ts';
 import { keyFileOf } from '../../daemon/network/wireguard/key.ts';
 import { cutPower } from '../harness/reboot.ts';
@@ -42,13 +43,8 @@ const addressOf = (name: string) => server.kubectl(['get', 'pod', name, '-o', 'j
 const fetched = ({ namespace }: TestNode, ip: string) =>
   within(`${ip} answers`, async () => (await namespace.exec(['curl', '-sS', '-m', '2', `http://${ip}:8080`])).trim());
 const doctor = async (node: TestNode) => {
-  const { stdout } = await node.balsactl(
-    'doctor',
-    `--data-dir=${node.dataDir}`,
-    `--run-dir=${node.runDir}`,
-    '-o',
-    'json',
-  );
+  const directories = [`--data-dir=${node.dataDir}`, `--run-dir=${node.runDir}`];
+  const { stdout } = await node.balsactl('doctor', ...directories, '-o', 'json');
   return JSON.parse(stdout).find(({ check }) => check === 'encryption');
 };
 const viaService = () =>
@@ -67,18 +63,10 @@ await t.test('a cluster runs without encryption', async (t) => {
     ['far', agent],
   ] as const) {
     const script = `mkdir /tmp/www; echo ${name} >/tmp/www/index.html; exec httpd -f -p 8080 -h /tmp/www`;
-    const overrides = `--overrides=${JSON.stringify({ spec: { nodeName: node.name, terminationGracePeriodSeconds: 1 } })}`;
-    await server.kubectl([
-      'run',
-      name,
-      '--image=balsa.local/demo:v1',
-      overrides,
-      '--command',
-      '--',
-      'sh',
-      '-c',
-      script,
-    ]);
+    const fields = { image: 'balsa.local/demo:v1', nodeName: node.name, terminationGracePeriodSeconds: 1 };
+    await server.apply(
+      pod(name, { ...fields, container: { command: ['sh', '-c', script] } }, { labels: { run: name } }),
+    );
   }
   await server.kubectl(['expose', 'pod', 'far', '--port=8080']);
   await server.kubectl(['wait', '--for=condition=Ready', 'pods', '--all', '--timeout=110s']);

@@ -10,6 +10,7 @@ import { createLogger } from '../../../daemon/lib/logger.ts';
 import { startEmbeddedStore } from '../../../daemon/store/embedded/embedded.ts';
 import { EmbeddedStore } from '../../../daemon/store/embedded/embedded-store.ts';
 import { MemoryStore } from '../../../daemon/store/memory-store.ts';
+import { forEachAtOnce } from '../../harness/at-once.ts';
 import { printHeader, printRow } from '../common/markdown.ts';
 import { sized } from '../common/size.ts';
 import type { LoadResult, LoadTask } from './load.ts';
@@ -114,18 +115,8 @@ export async function startBenchServer(): Promise<BenchServer> {
 }
 
 /** Calls `work` for 0 to `count - 1`, so many at a time. */
-export async function each(
-  count: number,
-  work: (index: number) => Promise<unknown>,
-  atATime: number = clients,
-): Promise<void> {
-  let next = 0;
-  await Promise.all(
-    Array.from({ length: atATime }, async () => {
-      while (next < count) await work(next++);
-    }),
-  );
-}
+export const each = (count: number, work: (index: number) => Promise<unknown>, atATime = clients): Promise<void> =>
+  forEachAtOnce(Array(count).keys(), work, atATime);
 
 /** A ConfigMap of about 1 KiB as it is stored. */
 export const kibibyte = { data: 'x'.repeat(700) };

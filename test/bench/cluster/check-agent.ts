@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { userOfCertificate } from '../../../daemon/apimachinery/balsa/agent-identity.ts';
+import { joinFlags } from '../../harness/cluster.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { sized } from '../common/size.ts';
@@ -88,7 +89,7 @@ async function startAudited(server: TestNode, agent: TestNode): Promise<() => Au
   writeFileSync(policy, JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }));
   await server.start(undefined, ['--role=server', `--audit-policy-file=${policy}`]);
   preload(agent, 'log-watches.mjs', watchLogOf(agent));
-  await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
+  await agent.start(undefined, await joinFlags(server));
   let linesRead = 0;
   return () => {
     const lines = readFileSync(join(server.dataDir, 'audit.log'), 'utf8').split('\n').slice(linesRead, -1);

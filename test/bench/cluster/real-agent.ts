@@ -1,6 +1,7 @@
 // A real agent among the simulated ones, with a pod whose NetworkPolicy admits all of their pods.
 import { join } from 'node:path';
 import { tableName } from '../../../daemon/network/policy/policy-table.ts';
+import { joinFlags } from '../../harness/cluster.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Testbed } from '../common/testbed.ts';
 
@@ -17,7 +18,7 @@ export const heapFileOf = (agent: TestNode): string => join(agent.directory, 'he
 export async function startRealAgent(testbed: Testbed, server: TestNode): Promise<TestNode> {
   const agent = testbed.host('agent');
   preload(agent, 'report-heap.mjs', heapFileOf(agent), '--expose-gc');
-  await agent.start(undefined, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
+  await agent.start(undefined, await joinFlags(server));
   const fromLoad = { namespaceSelector: {}, podSelector: { matchExpressions: [{ key: 'app', operator: 'Exists' }] } };
   await server.apply({
     apiVersion: 'networking.k8s.io/v1',

@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path';
+import { joinFlags } from '../../harness/cluster.ts';
 import { eventually, type Programs, type TestNode } from '../../harness/test-node.ts';
 import { apiserverEtcd } from '../common/apiserver-etcd.ts';
 import { type Scope, withCleanUp } from '../common/clean-up.ts';
@@ -60,22 +61,13 @@ async function startServers(plane: ControlPlane, servers: readonly TestNode[], o
   const first = servers[0]!;
   const flags = ['--role=server', tokenFlagOf(plane), `--pod-cidr=${podCidr}`, '--max-stored-bytes=1Gi'];
   if (onEtcd) {
-    await plane.start(
-      ...first.namespace.enter([
-        apiserverEtcd(),
-        `--data-dir=${plane.directory}/etcd`,
-        '--quota-backend-bytes=8000000000',
-      ]),
-    );
+    const etcd = [apiserverEtcd(), `--data-dir=${plane.directory}/etcd`, '--quota-backend-bytes=8000000000'];
+    await plane.start(...first.namespace.enter(etcd));
     flags.push('--store-endpoints=http://127.0.0.1:2379');
   }
   await first.start(undefined, flags);
   for (const server of servers.slice(1))
-    await server.start(undefined, [
-      ...flags,
-      `--join=${first.namespace.address}`,
-      `--token=${await first.createToken('server')}`,
-    ]);
+    await server.start(undefined, [...flags, ...(await joinFlags(first, 'server'))]);
   await eventually('the controllers run', () => first.kubectl(['get', 'serviceaccount', 'default']));
 }
 

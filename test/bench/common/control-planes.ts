@@ -1,19 +1,28 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { clientCertificate, newCa, newKey, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
+import { sh } from '../../harness/commands.ts';
+import { enterPrivateNetwork } from '../../harness/private-network.ts';
+import { withDescendants } from '../../harness/processes.ts';
 import { builtPrograms, type Programs, programsIn } from '../../harness/test-node.ts';
 import { programPath } from '../../rigs/differential/programs.ts';
 import { apiserverEtcd } from './apiserver-etcd.ts';
 import type { Scope } from './clean-up.ts';
-import { residentMebibytes, type ServerProcess, startServer, versionOf, withDescendants } from './processes.ts';
+import { residentMebibytes, type ServerProcess, startServer, versionOf } from './processes.ts';
 
 /** Both control planes refuse to advertise 127.0.0.1, so the benchmark puts this address on its loopback interface. */
 export const nodeAddress = '192.0.2.1';
 export const apiUrl = 'https://127.0.0.1:6443';
+
+/** As `enterPrivateNetwork`, with `nodeAddress`. */
+export function enterControlPlaneNetwork(file: string): void {
+  enterPrivateNetwork(file);
+  sh(`ip address add ${nodeAddress}/32 dev lo`);
+}
 
 /** The processes of one control plane, with their files in `directory`. */
 export class ControlPlane {
@@ -29,11 +38,8 @@ export class ControlPlane {
 
   /** Returns one in a new directory. The end of `scope` kills its processes and removes the directory. */
   static create(scope: Scope): ControlPlane {
-    const plane = new ControlPlane(mkdtempSync(join(tmpdir(), 'balsa-bench-')));
-    scope.teardown(async () => {
-      await Promise.all(plane.#processes.map((server) => server.stop()));
-      rmSync(plane.directory, { recursive: true });
-    });
+    const plane = new ControlPlane(temporaryDirectory(scope));
+    scope.teardown(async () => void (await Promise.all(plane.#processes.map((server) => server.stop()))));
     return plane;
   }
 

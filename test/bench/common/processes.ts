@@ -1,7 +1,8 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { stopProcess } from '../../harness/commands.ts';
 import { unlessGone } from '../../harness/files.ts';
 
 export function residentMebibytes(pid: number): number {
@@ -43,15 +44,6 @@ export function cpuSeconds(pid: number): number {
   return ticks.reduce((sum, field) => sum + Number(field), 0) / 100;
 }
 
-/** Returns `pids`, their children, the children of those, and so on. */
-export function withDescendants(pids: readonly number[]): number[] {
-  const all = readdirSync('/proc').map(Number).filter(Number.isInteger);
-  const parents = all.map((pid) => [pid, Number(statFields(pid)?.[1])] as const);
-  const found = new Set(pids);
-  for (const ancestor of found) for (const [pid, parent] of parents) if (parent === ancestor) found.add(pid);
-  return [...found];
-}
-
 /** Returns the first version number that `program --version` prints. */
 export function versionOf(program: string): string {
   return /\d+\.\d+(\.\d+)?/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[0] ?? 'unknown';
@@ -76,16 +68,12 @@ export async function startServer(
   const child = spawn(program, args, { stdio: ['ignore', log, log] });
   closeSync(log);
   await once(child, 'spawn');
-  const ended = once(child, 'exit');
   const kill = (): boolean => child.kill('SIGKILL');
   process.once('exit', kill);
   child.once('exit', () => process.off('exit', kill));
   return {
     pid: child.pid!,
     tail: () => `--- ${name} ---\n${readFileSync(logPath, 'utf8').slice(-1500)}`,
-    async stop() {
-      child.kill('SIGKILL');
-      await ended;
-    },
+    stop: () => stopProcess(child),
   };
 }

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
+import { joinFlags } from '../../harness/cluster.ts';
 import { Switch } from '../../harness/namespace.ts';
 import { builtPrograms, eventually, type Programs, TestNode } from '../../harness/test-node.ts';
 import type { Scope } from './clean-up.ts';
@@ -30,15 +31,9 @@ function mount(scope: Scope, target: string, ...args: string[]): void {
   scope.teardown(() => run('umount', '--lazy', target));
 }
 
-export function scratchDirectory(scope: Scope): string {
-  const scratch = mkdtempSync(join(tmpdir(), 'balsa-bench-'));
-  scope.teardown(() => rmSync(scratch, { recursive: true }));
-  return scratch;
-}
-
 /** Lets only the network's sysctls be written in this mount namespace, which must be a private one. */
 export function shieldSysctls(scope: Scope): void {
-  const scratch = scratchDirectory(scope);
+  const scratch = temporaryDirectory(scope);
   run('mount', '--make-rprivate', '/proc');
   mount(scope, '/proc/sys/net', '--bind', '/proc/sys/net');
   mount(scope, '/proc/sys', '--rbind', '/proc/sys');
@@ -55,7 +50,7 @@ export function shieldSysctls(scope: Scope): void {
  * network's sysctls can be written. Call it after `enterPrivateNetwork`, whose mount namespace gets these mounts.
  */
 export function shieldHost(scope: Scope): void {
-  const scratch = scratchDirectory(scope);
+  const scratch = temporaryDirectory(scope);
   for (const path of ['/var/lib', '/var/log']) {
     mkdirSync(join(scratch, path), { recursive: true });
     mount(scope, path, '--bind', join(scratch, path));
@@ -94,24 +89,21 @@ export class Testbed {
   /** Starts balsad without the agent role. Balsa's agent and its peers all talk to such a server. */
   async startServer(flags: readonly string[] = []): Promise<Server> {
     const host = this.host('server');
-    const [program, args] = host.namespace.enter([
+    const balsad = [
       ...host.programs.balsad,
       '--role=server',
       ...flags,
-      `--node-name=${host.name}`,
-      `--node-ip=${host.namespace.address}`,
-      `--data-dir=${host.dataDir}`,
+      ...host.identityFlags,
       `--run-dir=${host.runDir}`,
-    ]);
-    await startServer(program, args, host.directory);
+    ];
+    await startServer(...host.namespace.enter(balsad), host.directory);
     await eventually('the server is up', () => host.kubectl(['get', 'serviceaccount', 'default']));
     const admin = { ...readKubeconfig(host.kubeconfig), server: `https://${host.namespace.address}:6443`, servers: [] };
     const kubeconfig = join(host.directory, 'remote.kubeconfig');
     writeFileSync(kubeconfig, writeKubeconfig('bench', 'admin', admin), { mode: 0o600 });
     const client = createHttpsClient({ servers: [admin.server], tls: admin });
     this.#scope.teardown(() => client.close());
-    const token = await host.createToken();
-    return { client, kubeconfig, joinFlags: [`--join=${host.namespace.address}`, `--token=${token}`] };
+    return { client, kubeconfig, joinFlags: await joinFlags(host) };
   }
 }
 

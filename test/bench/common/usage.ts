@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { withDescendants } from '../../harness/processes.ts';
 import type { TestNode } from '../../harness/test-node.ts';
-import { anonymousMebibytes, commandOf, cpuSeconds, residentMebibytes, withDescendants } from './processes.ts';
+import { anonymousMebibytes, commandOf, cpuSeconds, residentMebibytes } from './processes.ts';
 
 export interface HostProcesses {
   /** balsad and its helpers, or the kubelet and kube-proxy. */

@@ -26,10 +26,11 @@
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { every } from '../../../daemon/lib/periodic.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import type { Programs } from '../../harness/test-node.ts';
 import type { Scope } from '../common/clean-up.ts';
 import { printHeader, printRow } from '../common/markdown.ts';
-import { scratchDirectory, Testbed } from '../common/testbed.ts';
+import { Testbed } from '../common/testbed.ts';
 import { type Counts, divide, minus } from './counts.ts';
 import { hookedFunctions } from './pod-hooks.mjs';
 import { preparePodLife } from './pod-life.ts';
@@ -41,7 +42,7 @@ const lives = 2;
 /** Returns programs with a copy of balsad's bundle, in which `hookedFunctions` report their arguments. */
 function withHooks(scope: Scope, programs: Programs): Programs {
   const bundle = programs.balsad.at(-1)!;
-  const directory = scratchDirectory(scope);
+  const directory = temporaryDirectory(scope);
   for (const name of readdirSync(dirname(bundle))) symlinkSync(join(dirname(bundle), name), join(directory, name));
   let code = readFileSync(bundle, 'latin1');
   for (const name of Object.keys(hookedFunctions)) {

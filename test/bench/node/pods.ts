@@ -1,3 +1,4 @@
+import { workload } from '../../../daemon/apimachinery/testing/objects.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { deployments, namespaces, pods, serviceaccounts } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
@@ -27,21 +28,17 @@ export async function startPods(client: ApiClient, load: PodLoad, uids: Set<stri
     await eventually(`${namespace} takes pods`, () => client.get(serviceaccounts, { namespace, name: 'default' }));
   }
   const { metadata } = await client.list(pods);
-  const labels = { app: name };
-  const container = {
-    name: 'main',
-    image: 'balsa.local/demo:v1',
-    // A readiness probe would add its period to the time to Ready. No pod is restarted for being slow.
-    livenessProbe: { httpGet: { path: '/', port: 8080 }, periodSeconds: probePeriodSeconds, failureThreshold: 100 },
+  // A readiness probe would add its period to the time to Ready. No pod is restarted for being slow.
+  const livenessProbe = {
+    httpGet: { path: '/', port: 8080 },
+    periodSeconds: probePeriodSeconds,
+    failureThreshold: 100,
   };
-  const template = { metadata: { labels }, spec: { terminationGracePeriodSeconds: 1, containers: [container] } };
+  const pod = { image: 'balsa.local/demo:v1', terminationGracePeriodSeconds: 1, container: { livenessProbe } };
   const began = performance.now();
   for (const [index, namespace] of names.entries()) {
     const replicas = Math.floor((count + index) / names.length);
-    await client.create(deployments, {
-      metadata: { namespace, name },
-      spec: { replicas, selector: { matchLabels: labels }, template },
-    });
+    await client.create(deployments, { ...workload(name, { replicas }, pod), metadata: { namespace, name } });
   }
   const ready = new Set<string>();
   const options = {

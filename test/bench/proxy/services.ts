@@ -1,5 +1,6 @@
 import { endpointslices, services } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
+import { forEachAtOnce } from '../../harness/at-once.ts';
 import { benchAddresses } from '../common/testbed.ts';
 
 const namespace = 'default';
@@ -20,23 +21,20 @@ const endpointsAt = (addresses: readonly string[]) =>
 
 /** Creates Services with three endpoints each. Those of the last one are the first set of live endpoints. */
 export async function createServices(client: ApiClient, count: number): Promise<void> {
-  let next = 0;
-  const write = async (): Promise<void> => {
-    for (let index = next++; index < count; index = next++) {
-      const name = `s${index}`;
-      await client.create(services, {
-        metadata: { namespace, name },
-        spec: { clusterIP: clusterIpOf(index), ports: [{ port: 80, targetPort: endpointPort }] },
-      });
-      await client.create(endpointslices, {
-        metadata: { namespace, name, labels: { 'kubernetes.io/service-name': name } },
-        addressType: 'IPv4',
-        ports: [{ name: '', port: endpointPort, protocol: 'TCP' }],
-        endpoints: endpointsAt(index === count - 1 ? liveEndpoints[0] : absentPods(index)),
-      });
-    }
+  const write = async (index: number): Promise<void> => {
+    const name = `s${index}`;
+    await client.create(services, {
+      metadata: { namespace, name },
+      spec: { clusterIP: clusterIpOf(index), ports: [{ port: 80, targetPort: endpointPort }] },
+    });
+    await client.create(endpointslices, {
+      metadata: { namespace, name, labels: { 'kubernetes.io/service-name': name } },
+      addressType: 'IPv4',
+      ports: [{ name: '', port: endpointPort, protocol: 'TCP' }],
+      endpoints: endpointsAt(index === count - 1 ? liveEndpoints[0] : absentPods(index)),
+    });
   };
-  await Promise.all(Array.from({ length: writers }, write));
+  await forEachAtOnce(Array(count).keys(), write, writers);
 }
 
 export async function setEndpoints(client: ApiClient, index: number, addresses: readonly string[]): Promise<void> {

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { build } from 'esbuild';
 import {
   MemberAddRequest,
@@ -150,7 +150,7 @@ export async function leaderOf(members: readonly Member[]): Promise<Member> {
       const status = await statusOf(member);
       if (status !== undefined && status.leader !== 0n && status.leader === status.header?.memberId) return member;
     }
-    await new Promise((resolve) => setTimeout(resolve, 10));
+    await delay(10);
   }
 }
 
@@ -166,15 +166,8 @@ export function processorTime(cluster: Cluster): number {
   return ticks * 10_000;
 }
 
-export async function kill(member: Member, signal: NodeJS.Signals): Promise<void> {
-  if (member.process.exitCode !== null || member.process.signalCode !== null) return;
-  const exit = once(member.process, 'exit');
-  member.process.kill(signal);
-  await exit;
-}
-
 /** Ends whatever still runs, and removes its data. */
 export function cleanUp(): void {
   for (const child of children) child.kill('SIGKILL');
-  if (existsSync(directory)) rmSync(directory, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }

@@ -3,11 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { cached } from '../../../scripts/lib/cache.ts';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { startServer } from '../../bench/common/processes.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { sh } from '../commands.ts';
 
 const tripletIn = (root: string): string =>
@@ -48,7 +48,7 @@ function unpackedCommand(root: string, program: string): string[] {
 /** Exports a new directory by NFSv3, and returns its path. This process needs its own network, /etc, /run and /var/lib. */
 export async function startNas(scope: Scope, logs: string): Promise<string> {
   const root = serverFiles();
-  const path = scratchDirectory(scope);
+  const path = temporaryDirectory(scope);
   chmodSync(path, 0o755);
   // What the packages would install.
   copyFileSync(join(root, 'etc/netconfig'), '/etc/netconfig');

@@ -4,12 +4,12 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { imageArchive } from '../../../scripts/image-archive.mjs';
 import { cached, cachePath } from '../../../scripts/lib/cache.ts';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { startServer } from '../../bench/common/processes.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { systemWith } from '../debian-image.ts';
 import { fetched } from '../fetched-programs.ts';
 import type { Image } from './application.ts';
@@ -83,7 +83,7 @@ export async function pushImage(image: Image, tag: string): Promise<void> {
 
 /** Listens on every address, so this process needs a network namespace of its own. */
 export async function startRegistry(scope: Scope, logs: string): Promise<void> {
-  const directory = scratchDirectory(scope);
+  const directory = temporaryDirectory(scope);
   const storage = { filesystem: { rootdirectory: directory } };
   const config = join(directory, 'config.yaml');
   writeFileSync(config, JSON.stringify({ version: '0.1', storage, http: { addr: `:${registryPort}` } }));

@@ -1,9 +1,10 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { installOnHost, unpackPackages } from '../../../scripts/lib/debian.ts';
+import { write } from '../files.ts';
 import { unpackKernel } from './debian-kernel.ts';
 
 const suite = 'bookworm';
@@ -64,35 +65,17 @@ export async function runOnArm64Machine(
   for (const path of ['.debs', 'usr/share/doc', 'usr/share/locale', 'usr/share/man'])
     rmSync(join(root, path), { recursive: true, force: true });
   for (const path of ['new', 'usr/local/bin']) mkdirSync(join(root, path), { recursive: true });
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text, { mode: path === 'init' ? 0o755 : 0o644 });
-  }
+  for (const [path, text] of Object.entries(files)) write(join(root, path), text, path === 'init' ? 0o755 : 0o644);
   const initramfs = join(scratch, 'initramfs');
   execFileSync('sh', ['-c', 'find . | cpio --quiet -o -H newc >"$0"', initramfs], { cwd: root });
 
-  const qemu = spawn(
-    'qemu-system-aarch64',
-    [
-      ...[
-        '-machine',
-        'virt',
-        '-cpu',
-        'cortex-a72',
-        '-smp',
-        '2',
-        '-m',
-        '4096',
-        '-nic',
-        'none',
-        '-nographic',
-        '-no-reboot',
-      ],
-      ...['-kernel', join(kernel, `boot/vmlinuz-${release}`), '-initrd', initramfs],
-      ...['-append', 'console=ttyAMA0 quiet panic=-1 systemd.unit=test.service'],
-    ],
-    { signal, stdio: ['ignore', 'pipe', 'inherit'] },
-  );
+  const args = [
+    ...['-machine', 'virt', '-cpu', 'cortex-a72', '-smp', '2', '-m', '4096'],
+    ...['-nic', 'none', '-nographic', '-no-reboot'],
+    ...['-kernel', join(kernel, `boot/vmlinuz-${release}`), '-initrd', initramfs],
+    ...['-append', 'console=ttyAMA0 quiet panic=-1 systemd.unit=test.service'],
+  ];
+  const qemu = spawn('qemu-system-aarch64', args, { signal, stdio: ['ignore', 'pipe', 'inherit'] });
   createInterface({ input: qemu.stdout }).on('line', onLine);
   await once(qemu, 'close');
 }

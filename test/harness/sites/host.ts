@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { runCommand } from '../commands.ts';
+import { commandLineOf } from '../../../daemon/lib/processes.ts';
+import { outputOf, runCommand } from '../commands.ts';
 import type { CommandResult, TestNode } from '../test-node.ts';
 
 export const timeoutMs = 180_000;
@@ -62,13 +63,7 @@ export class Host {
 
   /** Those of its processes that have this word on their command lines. */
   processes(word: string): number[] {
-    const wordsOf = (pid: number): string[] => {
-      try {
-        return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split(/[\0/]/);
-      } catch {
-        return []; // It has ended.
-      }
-    };
+    const wordsOf = (pid: number): string[] => commandLineOf(pid).flatMap((argument) => argument.split('/'));
     return this.node.ownProcesses().filter((pid) => wordsOf(pid).includes(word));
   }
 
@@ -96,8 +91,7 @@ export class Host {
     const data = body === undefined ? [] : ['--json', JSON.stringify(body)];
     const curl = ['curl', '-sS', '--fail-with-body', '--noproxy', '*', '-m', '15', '-X', method, ...tls, ...data];
     const url = new URL(path, 'https://127.0.0.1:6443/api/v1/namespaces/default/').href;
-    const { code, stdout, stderr } = await runCommand(...this.node.namespace.enter([...curl, url]));
-    if (code !== 0) throw new Error(`${method} ${path} at ${this.name}: ${stderr}${stdout}`);
-    return JSON.parse(stdout);
+    const result = await runCommand(...this.node.namespace.enter([...curl, url]));
+    return JSON.parse(outputOf(`${method} ${path} at ${this.name}`, result));
   }
 }

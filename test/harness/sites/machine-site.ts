@@ -1,6 +1,6 @@
 import { chmodSync } from 'node:fs';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { bootSystemdHost, type HostOptions, type SystemdHost } from '../machines/systemd-host.ts';
 import { type Namespace, Switch } from '../namespace.ts';
 
@@ -13,7 +13,7 @@ export class MachineSite {
   /** `prefix`: the first three octets of the addresses. */
   constructor(scope: Scope, prefix: string) {
     this.scope = scope;
-    this.share = scratchDirectory(scope);
+    this.share = temporaryDirectory(scope);
     chmodSync(this.share, 0o755);
     this.wires = new Switch(`balsa-sw-${prefix}-${process.pid}`, prefix);
     scope.teardown(() => this.wires.destroy());

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { sh } from '../commands.ts';
 import { unmountBelow } from '../namespace.ts';
 import { createRepository } from '../restic-repository.ts';
@@ -33,7 +33,7 @@ export class NodeSite {
   constructor(scope: Scope, options: NodeSiteOptions) {
     this.#scope = scope;
     this.#options = options;
-    this.scratch = scratchDirectory(scope);
+    this.scratch = temporaryDirectory(scope);
     this.repository = join(this.scratch, 'share/repository');
     scope.teardown(() => unmountBelow(this.scratch));
 

@@ -7,7 +7,7 @@ import { onOwnHost } from '../../harness/own-host.ts';
 import { builtPrograms, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { archiveOf, expectedFile, site, snapshotFile, withSite } from '../../rigs/released-data/site.ts';
 import { releases } from '../../stacks/release.ts';
-import { checkContents, checkVolume, formatOf, inDatabase, restoreFlags } from '../../stacks/stored-data.ts';
+import { checkContents, checkVolume, formatOf, inDatabase } from '../../stacks/stored-data.ts';
 import { MovableClock } from '../cluster/movable-clock.ts';
 
 requireRoot();
@@ -53,7 +53,7 @@ if (onOwnHost(t, import.meta.url, 900_000)) {
         t.strictSame([server, agent].map(formatOf), formats, 'the formats have not changed');
         for (const node of [agent, server]) await node.kill();
 
-        await spare.balsactlOutput('snapshot', 'restore', snapshotFile, '--role=server', ...restoreFlags(spare));
+        await spare.balsactlOutput('snapshot', 'restore', snapshotFile, '--role=server', ...spare.identityFlags);
         await spare.start(90_000, ['--role=server']);
         await checkContents(t, spare, { objects });
         await checkMigrated(t, spare);

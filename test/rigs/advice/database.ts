@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { readlinkSync } from 'node:fs';
 import { postgresObjects } from '../../harness/postgres/manifests.ts';
+import { procLink } from '../../harness/processes.ts';
 import { claim } from '../../harness/volumes.ts';
 import { object, service } from '../../integration/balsactl/why/manifests.ts';
 import { Database } from '../volumes/database.ts';
@@ -11,13 +11,7 @@ import type { AdviceSite } from './site.ts';
 const slowTable = `create table if not exists rows (n bigint primary key, filler text);
   alter table rows add column if not exists pause text default pg_sleep(0.2)::text`;
 
-function containerOf(pid: number): string | undefined {
-  try {
-    return readlinkSync(`/proc/${pid}/ns/pid`);
-  } catch {
-    return undefined; // It has ended.
-  }
-}
+const containerOf = (pid: number): string | undefined => procLink(pid, 'ns/pid');
 
 /** PostgreSQL as tutorials run it: the Deployment `db` with the default strategy, a claim, a ConfigMap and a Service. */
 export class DeployedDatabase extends Database {

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { containerdStateDir } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
+import { commandOf } from '../../bench/common/processes.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { unlessGone } from '../../harness/files.ts';
 import { type Cluster, type Host, historyMaxBytes } from './cluster.ts';
@@ -81,14 +82,8 @@ export const measures: Record<string, Measure> = {
       // Events expire after an hour.
       await node.kubectl(['delete', '--raw=/api/v1/namespaces/default/events']);
       const pki = join(node.dataDir, 'pki/etcd');
-      const tls = [
-        '--cacert',
-        `${pki}/ca.crt`,
-        '--cert',
-        `${pki}/healthcheck-client.crt`,
-        '--key',
-        `${pki}/healthcheck-client.key`,
-      ];
+      const client = `${pki}/healthcheck-client`;
+      const tls = ['--cacert', `${pki}/ca.crt`, '--cert', `${client}.crt`, '--key', `${client}.key`];
       const all = JSON.stringify({ key: btoa('\0'), range_end: btoa('\0'), keys_only: true });
       const { kvs } = JSON.parse(
         await node.namespace.exec([...curl, ...tls, '-d', all, 'https://localhost:2379/v3/kv/range']),
@@ -102,8 +97,7 @@ export const measures: Record<string, Measure> = {
     read: (_, cluster) => gauges(cluster, /^balsa_stored_bytes /),
   },
   processes: {
-    read: ({ node }) =>
-      tally(node.ownProcesses().flatMap((pid) => unlessGone(() => readFileSync(`/proc/${pid}/comm`, 'utf8')) ?? [])),
+    read: ({ node }) => tally(node.ownProcesses().flatMap((pid) => commandOf(pid) ?? [])),
   },
   'runtime objects': {
     fromStart: true,

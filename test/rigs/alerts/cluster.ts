@@ -1,8 +1,8 @@
 // A healthy cluster that uses every feature with an alert. Prometheus watches it from its first node on.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmdirSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { joinFlags } from '../../harness/cluster.ts';
 import { unmountBelow } from '../../harness/namespace.ts';
 import { startNotificationReceiver } from '../../harness/receiver.ts';
@@ -16,11 +16,8 @@ export const maxStoredBytes = 4 * 2 ** 20;
 
 /** Other programs' writes must not make a healthy server's disk slow. */
 export function keepFilesInMemory(t: Teardown): void {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-'));
-  t.teardown(async () => {
-    unmountBelow(directory, { includesRoot: true });
-    rmdirSync(directory);
-  });
+  const directory = temporaryDirectory(t);
+  t.teardown(() => unmountBelow(directory, { includesRoot: true }));
   execFileSync('mount', ['-t', 'tmpfs', 'none', directory]);
   process.env['TMPDIR'] = directory;
 }

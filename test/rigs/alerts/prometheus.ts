@@ -1,11 +1,11 @@
 // A real Prometheus with the rights, the configuration and the rules that the monitoring guide gives.
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { pages } from '../../docs/pages.ts';
+import { stopProcess } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 import { eventually, type Teardown, type TestNode } from '../../harness/test-node.ts';
@@ -48,8 +48,7 @@ async function createAccount(server: TestNode): Promise<string> {
 
 /** Runs it on `host`, in a mount namespace that has the service account's files where a pod has them. */
 export async function startPrometheus(t: Teardown, server: TestNode, host: Namespace) {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-prometheus-'));
-  t.teardown(async () => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const files = {
     'prometheus.yml': blockWith('scrape_configs:'),
     'balsa-rules.yaml': blockWith('alert:'),
@@ -69,7 +68,7 @@ export async function startPrometheus(t: Teardown, server: TestNode, host: Names
     },
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  t.teardown(async () => void (child.kill('SIGKILL') && (await once(child, 'exit'))));
+  t.teardown(() => stopProcess(child));
 
   const get = async (path: string) =>
     JSON.parse(await host.exec(['curl', '-sSf', '--noproxy', '*', `http://${listenAddress}/api/v1/${path}`])).data;

@@ -1,11 +1,11 @@
 // A fault for each metric that only the usual alerts for etcd and Kubernetes read, such as those of
 // kube-prometheus-stack. The faults are caused in this order on one cluster, and each is mended by its teardown.
 import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { every } from '../../../daemon/lib/periodic.ts';
-import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { stopProcess } from '../../harness/commands.ts';
 import type { Namespace } from '../../harness/namespace.ts';
+import { serverPair } from '../../harness/server-pair.ts';
 import { createTestCluster, type Teardown, type TestNode } from '../../harness/test-node.ts';
 import { mountFileSystem } from '../../harness/volumes.ts';
 import { joinNode, keepFilesInMemory } from './cluster.ts';
@@ -36,11 +36,7 @@ interface Fault {
 
 function runUntilTeardown(t: Teardown, namespace: Namespace, script: string): void {
   const child = spawn(...namespace.enter([process.execPath, '-e', script]), { stdio: ['ignore', 'ignore', 'inherit'] });
-  const ended = once(child, 'exit');
-  t.teardown(async () => {
-    child.kill();
-    await ended;
-  });
+  t.teardown(() => stopProcess(child, 'SIGTERM'));
 }
 
 /** Each writer puts one key again and again, through the server's etcd port. */
@@ -60,14 +56,13 @@ export const upstreamFaults: Readonly<Record<string, Fault>> = {
   'an aggregated API fails for ten seconds in twenty': {
     symptoms: ['aggregator_unavailable_apiservice_total{name="v1.shop.example",reason="FailedDiscoveryCheck"} > 1'],
     async cause({ first, host }, t) {
-      const now = new Date();
-      const pair = await issue(
-        await createCa('shop', now),
-        { commonName: 'shop', names: ['shop'], usages: ['server'], days: 1 },
-        now,
-      );
+      const { cert, key } = await serverPair('shop');
       const respond = `(_, response) => response.writeHead(Date.now() % 20000 < 10000 ? 200 : 500).end('{}')`;
-      runUntilTeardown(t, host, `require('https').createServer(${JSON.stringify(pair)}, ${respond}).listen(443)`);
+      runUntilTeardown(
+        t,
+        host,
+        `require('https').createServer(${JSON.stringify({ cert, key })}, ${respond}).listen(443)`,
+      );
       await first.kubectl(['create', 'service', 'externalname', 'shop', `--external-name=${host.address}`]);
       await first.apply({
         apiVersion: 'apiregistration.k8s.io/v1',
@@ -121,8 +116,7 @@ export const upstreamFaults: Readonly<Record<string, Fault>> = {
       'kubelet_server_expiration_renew_errors > 1',
     ],
     async cause({ first, agent }, t) {
-      const { code, stderr } = await first.balsactl('config', 'set', 'certificate-lifetime=240s');
-      if (code !== 0) throw new Error(stderr);
+      await first.balsactlOutput('config', 'set', 'certificate-lifetime=240s');
       await joinNode(agent, first, 'agent');
       const pki = join(agent.dataDir, 'pki');
       execFileSync('mount', ['--bind', '-o', 'ro', pki, pki]);

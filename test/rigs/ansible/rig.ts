@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { hostImage } from '../hosts/image.ts';
 import { HomeSite } from '../hosts/site.ts';
 import { apply, kubectl, retry } from '../hosts/story.ts';
@@ -64,7 +64,7 @@ const hasPassed = await withCleanUp(async (scope) => {
   const controller = new Controller({
     ansible,
     namespace: site.client,
-    directory: scratchDirectory(scope),
+    directory: temporaryDirectory(scope),
     user: 'vagrant',
     privateKey: image.privateKey,
     timeoutMs: 3_600_000,

@@ -1,13 +1,13 @@
 // Hosts that are cheap enough for many runs of a playbook. Each has a real sshd, sudo, Python and system log, in
 // namespaces of its own. Balsa and systemd are scripts that record how they were called.
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
-import { sh } from '../../harness/commands.ts';
+import { sh, stopProcess } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
+import { write } from '../../harness/files.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 
 export const tokenId = 'abc123';
@@ -124,8 +124,7 @@ export class StandInHost {
   }
 
   write(name: string, text: string): void {
-    mkdirSync(dirname(this.path(name)), { recursive: true });
-    writeFileSync(this.path(name), text, { mode: 0o755 });
+    write(this.path(name), text, 0o755);
   }
 
   async start(): Promise<void> {
@@ -147,11 +146,7 @@ export class StandInHost {
     const unshare = ['unshare', '--mount', '--uts', '--pid', '--mount-proc', '--kill-child'];
     const command = namespace.enter([...unshare, 'sh', '-ec', script]);
     const child = spawn(...command, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
-    const ended = once(child, 'exit');
-    this.#stop = () => {
-      child.kill('SIGKILL');
-      return ended;
-    };
+    this.#stop = () => stopProcess(child);
     const isUp = () => this.read('var/log/sshd').includes('listening') && existsSync(this.path('var/log/syslog'));
     await eventually(`sshd and the system log of ${name}`, isUp);
   }

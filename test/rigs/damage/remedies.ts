@@ -1,6 +1,6 @@
 // What nodes and `balsactl status` print about damage, and what an administrator does who takes it literally.
-import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { outputOf } from '../../harness/commands.ts';
 import { copy, isThere, remove } from './entries.ts';
 import type { DamageSite } from './site.ts';
 
@@ -14,11 +14,8 @@ interface Remedy {
   readonly follow: (site: DamageSite, found: RegExpExecArray, path: string) => unknown;
 }
 
-async function succeed(site: DamageSite, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await site.balsactl(...args);
-  assert.equal(code, 0, `balsactl ${args.join(' ')}: ${stdout}${stderr}`);
-  return stdout.trim();
-}
+const succeed = async (site: DamageSite, ...args: string[]): Promise<string> =>
+  outputOf(`balsactl ${args.join(' ')}`, await site.balsactl(...args)).trim();
 
 const hasPeer = ({ peer }: DamageSite): boolean => peer !== undefined;
 const isOwnEntry = ({ victim }: DamageSite, [, path]: RegExpExecArray): boolean =>
@@ -61,9 +58,8 @@ export const remedies: readonly Remedy[] = [
     words: /balsactl snapshot restore|restore a snapshot/,
     applies: (site) => !hasPeer(site),
     async follow(site) {
-      const { node, name, address, role } = site.victim;
-      const here = [`--data-dir=${node.dataDir}`, `--node-name=${name}`, `--node-ip=${address}`, `--role=${role}`];
-      await succeed(site, 'snapshot', 'restore', site.snapshot, '--replace', ...here);
+      const { node, role } = site.victim;
+      await succeed(site, 'snapshot', 'restore', site.snapshot, '--replace', ...node.identityFlags, `--role=${role}`);
       site.writes = [...site.writesInSnapshot];
     },
   },

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { runCommand } from '../../harness/commands.ts';
+import { pollUntil } from '../../../daemon/lib/retry.ts';
+import { outputOf, runCommand } from '../../harness/commands.ts';
 import type { Image } from '../../harness/machines/qemu-image.ts';
 import { QemuMachine } from '../../harness/machines/qemu-machine.ts';
 import { kubectls } from '../../harness/test-node.ts';
@@ -47,9 +47,7 @@ export class Cluster {
       writeFileSync(kubeconfig, text.replace(/server: .*/, `server: https://127.0.0.1:${this.first.apiPort}`));
     }
     const words = [`--kubeconfig=${kubeconfig}`, '--request-timeout=120s', ...args.split(' ')];
-    const { code, stdout, stderr } = await runCommand(program, words, { input, timeout: 900_000 });
-    if (code !== 0) throw new Error(`kubectl ${args}: ${stderr}${stdout}`);
-    return stdout.trim();
+    return outputOf(`kubectl ${args}`, await runCommand(program, words, { input, timeout: 900_000 })).trim();
   }
 
   /** Creates a pod of the demo image on the first machine. */
@@ -66,12 +64,10 @@ export class Cluster {
 
   /** Asks until the answer matches, and yields it; what fails meanwhile counts as another answer. */
   async until(what: () => Promise<string>, answer: RegExp, timeoutMs = 900_000): Promise<string> {
-    let last = '';
-    for (const end = Date.now() + timeoutMs; Date.now() < end; await sleep(2000)) {
-      last = await what().catch((error: Error) => error.message);
-      if (answer.test(last)) return last;
-    }
-    throw new Error(`still not ${answer}: ${last}`);
+    const ask = () => what().catch((error: Error) => error.message);
+    const last = await pollUntil(ask, { intervalMs: 2000, timeoutMs, isDone: (text) => answer.test(text) });
+    if (!answer.test(last)) throw new Error(`still not ${answer}: ${last}`);
+    return last;
   }
 
   /** Prints what balsad said last on every machine. */

@@ -1,5 +1,5 @@
 // Ordinary workloads, without tolerations, spread constraints or preStop hooks.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findCondition } from '../../../daemon/apimachinery/conditions.ts';
 import { workload } from '../../../daemon/apimachinery/testing/objects.ts';
@@ -15,6 +15,7 @@ import {
 } from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { dockerArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
+import { write } from '../../harness/files.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import { type Cluster, waitUntil } from './cluster.ts';
 import { compile } from './compile.ts';
@@ -34,8 +35,7 @@ const image = 'example.test/server:1';
 export async function writeImage({ dataDir }: TestNode): Promise<string> {
   const files = await dockerArchive({ name: image, files: { server: readFileSync(compile('server')) } });
   const archive = join(dataDir, 'images/server.tar');
-  mkdirSync(join(dataDir, 'images'), { recursive: true });
-  writeFileSync(archive, await tarOf(files));
+  write(archive, await tarOf(files));
   return archive;
 }
 

@@ -1,8 +1,8 @@
 // Faults of the switch, which the nodes cannot see in their own rules. Each returns the function that ends it.
 import { execFileSync } from 'node:child_process';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { startServer } from '../../bench/common/processes.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { sh } from '../../harness/commands.ts';
 import type { Switch } from '../../harness/namespace.ts';
 import type { TestNode } from '../../harness/test-node.ts';
@@ -51,7 +51,7 @@ export async function startDelayPort(scope: Scope, wires: Switch, delayMs: numbe
     bridge -n ${wires.name} link set dev slow learning off flood off mcast_flood off bcast_flood off
     ip -n ${wires.name} link set slow up`);
   const args = [inside(wires), compile('delay'), 'slow', `${delayMs}`];
-  const relay = await startServer('nsenter', args, scratchDirectory(scope));
+  const relay = await startServer('nsenter', args, temporaryDirectory(scope));
   scope.teardown(() => relay.stop());
 }
 

@@ -14,8 +14,9 @@
 // 2 s, and balsad is restarted, killed, or taken to the last release and back. No pod or kept connection may end.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
-import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
+import { Testbed } from '../../bench/common/testbed.ts';
 import { sh } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { enterOwnHost } from '../../harness/own-host.ts';
@@ -82,7 +83,7 @@ async function measureTable(cluster: Cluster, receiver?: NotificationReceiver): 
 
 const hasPassed = await withCleanUp(async (scope) => {
   // A build during the run must not change what a restarted node runs.
-  const dist = scratchDirectory(scope);
+  const dist = temporaryDirectory(scope);
   cpSync(options.dist, dist, { recursive: true, dereference: true });
   writeFileSync(join(dist, 'package.json'), '{ "type": "module" }');
 

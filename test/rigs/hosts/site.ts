@@ -5,10 +5,10 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { installOnHost } from '../../../scripts/lib/debian.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
-import { sh } from '../../harness/commands.ts';
+import { sh, stopProcess } from '../../harness/commands.ts';
 import type { ScriptResult } from '../../harness/machines/machine.ts';
 import type { Image } from '../../harness/machines/uml-image.ts';
 import { UmlMachine } from '../../harness/machines/uml-machine.ts';
@@ -80,7 +80,7 @@ export class HomeSite extends MachineSite {
 
   /** Adds install.sh, balsa-amd64.tar.gz and next-amd64.tar.gz. */
   async addRelease(archive: string | undefined): Promise<void> {
-    const built = archive ?? (await buildArchive('amd64', scratchDirectory(this.scope)));
+    const built = archive ?? (await buildArchive('amd64', temporaryDirectory(this.scope)));
     for (const name of ['balsa', 'next']) copyRelease(built, this.share, `${name}-amd64.tar.gz`);
     makeNextRelease(this.share, 'next-amd64.tar.gz');
   }
@@ -108,8 +108,7 @@ export class HomeSite extends MachineSite {
       ...this.hosts.map((host) => `--dhcp-host=${host.mac(1)},${host.address}`),
     ];
     const router = spawn('nsenter', [`--net=/run/netns/${name}`, 'dnsmasq', ...settings], { stdio: 'ignore' });
-    const ended = once(router, 'exit');
-    this.scope.teardown(async () => void (await (router.kill() && ended)));
+    this.scope.teardown(() => stopProcess(router, 'SIGTERM'));
   }
 
   /** Waits until a request of the client outside the cluster is answered with `pattern`. */

@@ -103,12 +103,3 @@ export class Caller {
     this.#agent.destroy();
   }
 }
-
-/** Runs `task` on every item, a few at a time. */
-export async function forEachAtOnce<T>(items: readonly T[], task: (item: T) => Promise<unknown>, jobs = 8) {
-  const queue = items.values();
-  const work = async (): Promise<void> => {
-    for (const item of queue) await task(item);
-  };
-  await Promise.all(Array.from({ length: jobs }, work));
-}

@@ -4,10 +4,10 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { readPair } from '../../../daemon/pki/pki.ts';
 import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
 import type { Namespace } from '../../harness/namespace.ts';
@@ -70,8 +70,7 @@ function configureServers(directory: string, password: string): string[] {
 
 export async function startCutOffNodes(t: Teardown, dist: string): Promise<Cluster> {
   if (!isOnOwnHost()) throw new Error("the rig must be cut off from this machine's network: call onOwnHost");
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-isolation-'));
-  t.teardown(async () => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const imagesDirectory = join(directory, 'images');
   mkdirSync(imagesDirectory);
   const programs = programsIn(dist);

@@ -1,7 +1,8 @@
 // The memory of each balsad and its children.
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
+import { procFile } from '../../bench/common/processes.ts';
 import { unlessGone } from '../../harness/files.ts';
 import type { TestNode } from '../../harness/test-node.ts';
 import type { Findings } from './findings.ts';
@@ -15,14 +16,12 @@ const maxSizeMiB = 1024;
 
 const childrenOf = (pid: number): number[] =>
   (unlessGone(() => readdirSync(`/proc/${pid}/task`)) ?? [])
-    .flatMap((task) => (unlessGone(() => readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8')) ?? '').split(' '))
+    .flatMap((task) => (procFile(pid, `task/${task}/children`) ?? '').split(' '))
     .filter(Boolean)
     .map(Number);
 
-function statusMiB(pid: number, field: RegExp): number {
-  const status = unlessGone(() => readFileSync(`/proc/${pid}/status`, 'utf8')) ?? '';
-  return Math.round(Number(field.exec(status)?.[1] ?? 0) / 1024);
-}
+const statusMiB = (pid: number, field: RegExp): number =>
+  Math.round(Number(field.exec(procFile(pid, 'status') ?? '')?.[1] ?? 0) / 1024);
 
 export const peakMiB = (pid: number): number => statusMiB(pid, /^VmHWM:\s+(\d+)/m);
 export const sizeMiB = (pid: number): number => statusMiB(pid, /^RssAnon:\s+(\d+)/m);

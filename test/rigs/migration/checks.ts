@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import * as kinds from '../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../daemon/client/api-client.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
@@ -43,18 +44,7 @@ export async function applicationState(client: ApiClient): Promise<Record<string
 }
 
 async function assertAnswers(host: TestNode, url: string, hostHeader: string, wanted: RegExp): Promise<void> {
-  const curl = [
-    'curl',
-    '--silent',
-    '--show-error',
-    '--noproxy',
-    '*',
-    '--max-time',
-    '5',
-    '-H',
-    `Host: ${hostHeader}`,
-    url,
-  ];
+  const curl = ['curl', '-sS', '--noproxy', '*', '-m', '5', '-H', `Host: ${hostHeader}`, url];
   await retry(`${url} answers`, async () => assert.match(await host.namespace.exec(curl), wanted) ?? true);
 }
 
@@ -70,20 +60,16 @@ export async function assertServes(client: ApiClient, host: TestNode, { ingress 
 export async function assertJobRanOnce({ target }: Move): Promise<void> {
   const volumes = [{ name: 'runs', persistentVolumeClaim: { claimName: 'runs' } }];
   const command = ['sh', '-c', 'cat /runs/log; until wget -qO- http://web; do sleep 1; done 2>/dev/null'];
-  const reader = {
-    name: 'reader',
-    image: 'balsa.local/demo:v1',
-    command,
-    volumeMounts: [{ name: 'runs', mountPath: '/runs' }],
-  };
-  const spec = { restartPolicy: 'Never', containers: [reader], volumes };
-  await target.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'reader', namespace }, spec });
-  const pod = [`--namespace=${namespace}`, 'pod/reader'];
-  await target.kubectl(['wait', '--for=jsonpath={.status.phase}=Succeeded', '--timeout=300s', ...pod], {
+  const container = { command, volumeMounts: [{ name: 'runs', mountPath: '/runs' }] };
+  await target.apply(
+    pod('reader', { image: 'balsa.local/demo:v1', restartPolicy: 'Never', container, volumes }, { namespace }),
+  );
+  const reader = [`--namespace=${namespace}`, 'pod/reader'];
+  await target.kubectl(['wait', '--for=jsonpath={.status.phase}=Succeeded', '--timeout=300s', ...reader], {
     timeout: timeoutMs,
   });
-  assert.match(await target.kubectl(['logs', ...pod]), /^ran\nhello from web-\S+ \(v2\)\n$/);
-  await target.kubectl(['delete', ...pod]);
+  assert.match(await target.kubectl(['logs', ...reader]), /^ran\nhello from web-\S+ \(v2\)\n$/);
+  await target.kubectl(['delete', ...reader]);
 }
 
 export async function assertWebhookGuards({ client }: Move): Promise<void> {
@@ -106,13 +92,8 @@ export async function assertHelmWorks({ client, target }: Move): Promise<void> {
 }
 
 export async function assertNothingOfK3s({ client, target }: Move): Promise<void> {
-  const found = await target.kubectl([
-    'get',
-    'deployments,daemonsets,jobs,pods,helmcharts',
-    '--namespace=kube-system',
-    '-o',
-    'name',
-  ]);
+  const resources = 'deployments,daemonsets,jobs,pods,helmcharts';
+  const found = await target.kubectl(['get', resources, '--namespace=kube-system', '-o', 'name']);
   assert.equal(found, 'helmchart.helm.cattle.io/blog\n');
   assert.deepEqual(
     (await client.list(kinds.nodes)).items.map(({ metadata }) => metadata.name),

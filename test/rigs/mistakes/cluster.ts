@@ -1,7 +1,6 @@
 // One cluster for all trials: a server on crun, an agent on runc, and an agent for each component that is stopped.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { certificate, type TestingPair } from '../../../daemon/api/testing/certificates.ts';
 import {
@@ -18,6 +17,7 @@ import {
 } from '../../../daemon/apimachinery/types/resources.ts';
 import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { KeyedSemaphore } from '../../../daemon/lib/semaphore.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import { type Client, connect, createInformers } from '../../../sdk/client.ts';
 import { createClusterInCgroups, joinFlags } from '../../harness/cluster.ts';
@@ -69,8 +69,7 @@ export async function startUsersCluster(t: Teardown, dist: string, balsactl: str
   Object.assign(process.env, stack);
   leaveHybridCgroups();
   const nodeProgram = join(stack['PATH']!.split(':')[0], 'node');
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-mistakes-'));
-  t.teardown(async () => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const roles = ['crun', 'runc', ...Object.keys(components)];
   const flags = [`--images-dir=${images}`, '--max-pods=240'];
   const { nodes, outside } = createClusterInCgroups(t, roles.length, programsIn(dist, nodeProgram), ...flags);

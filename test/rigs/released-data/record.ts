@@ -1,6 +1,7 @@
 // Runs a server and an agent of the last release, and archives their data directories and a snapshot.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { joinFlags } from '../../harness/cluster.ts';
 import { enterOwnHost } from '../../harness/own-host.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { eventually, requireRoot } from '../../harness/test-node.ts';
@@ -20,7 +21,7 @@ const leftOut = ['./spare-node', './*/.kube', './*/balsad.log', '*.sock', './*/d
 
 await withSite({ balsad: [...withHostName, ...balsad], balsactl }, async ({ server, agent }) => {
   await server.start();
-  await agent.start(90_000, [`--join=${server.namespace.address}`, `--token=${await server.createToken()}`]);
+  await agent.start(90_000, await joinFlags(server));
   await populate(server, agent);
 
   // After a restart the store has tables. The later writes are only in its write-ahead log.

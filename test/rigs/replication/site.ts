@@ -4,9 +4,10 @@ import { nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient, type HttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
-import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
+import { Testbed } from '../../bench/common/testbed.ts';
 import { joinFlags } from '../../harness/cluster.ts';
 import { sh } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
@@ -16,9 +17,10 @@ import { packRelease } from '../../harness/machines/thin-archive.ts';
 import { type Image, umlImage } from '../../harness/machines/uml-image.ts';
 import { umlKernel } from '../../harness/machines/uml-kernel.ts';
 import type { Switch } from '../../harness/namespace.ts';
+import { ownProcesses } from '../../harness/own-host.ts';
 import { programsIn, type TestNode } from '../../harness/test-node.ts';
 import { localPathClass } from '../../harness/volumes.ts';
-import { enterNamespaces, ownProcesses } from '../namespaces.ts';
+import { enterNamespaces } from '../namespaces.ts';
 
 export interface SiteOptions {
   readonly dist: string;
@@ -64,7 +66,7 @@ export class ReplicationSite {
   constructor(scope: Scope, options: SiteOptions) {
     this.options = options;
     this.retry = (what, check, intervalMs = 250) => eventually(what, check, options.timeoutMs, intervalMs);
-    this.share = scratchDirectory(scope);
+    this.share = temporaryDirectory(scope);
     installBuild(options.dist, this.share);
     if (options.hasSystemd) packRelease(this.share);
     const Machine = options.hasSystemd ? SystemdMachine : StorageMachine;

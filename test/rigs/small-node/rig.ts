@@ -11,8 +11,9 @@ import { pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { createHttpsClient } from '../../../daemon/client/https-client.ts';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { withCleanUp } from '../../bench/common/clean-up.ts';
-import { scratchDirectory, Testbed } from '../../bench/common/testbed.ts';
+import { Testbed } from '../../bench/common/testbed.ts';
 import { installBuild, StorageMachine } from '../../harness/machines/storage-machine.ts';
 import { startReceiver } from '../../harness/receiver.ts';
 import { finish, log, optionsOf } from '../program.ts';
@@ -42,7 +43,7 @@ function troubleOf({ metadata, status }: Pod): string[] {
 }
 
 const findings = await withCleanUp(async (scope) => {
-  const share = scratchDirectory(scope);
+  const share = temporaryDirectory(scope);
   installBuild(options.dist, share);
   const testbed = new Testbed(scope);
   const { wires } = testbed;

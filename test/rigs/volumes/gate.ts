@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { serverPair } from '../../harness/server-pair.ts';
 import { type Transition, transitionOf } from './steps.ts';
 
 export interface Hold {
@@ -22,8 +22,7 @@ export class Gate {
 
   /** Returns the object that registers the webhook. */
   async listen(address: string): Promise<object> {
-    const ca = await createCa('gate-ca', new Date());
-    const leaf = await issue(ca, { commonName: 'gate', names: [address], usages: ['server'], days: 30 }, new Date());
+    const { ca, ...leaf } = await serverPair(address, 30);
     this.#server = createServer(leaf, async (message, response) => {
       // The server may be killed while it asks.
       const { apiVersion, kind, request } = await json(message).catch(() => ({}));
@@ -36,7 +35,7 @@ export class Gate {
     const resources = ['persistentvolumes', 'persistentvolumeclaims'].flatMap((name) => [name, `${name}/status`]);
     const webhook = {
       name: 'gate.example.com',
-      clientConfig: { url, caBundle: btoa(ca.cert) },
+      clientConfig: { url, caBundle: btoa(ca) },
       rules: [{ operations: ['CREATE', 'UPDATE'], apiGroups: [''], apiVersions: ['v1'], resources }],
       admissionReviewVersions: ['v1'],
       sideEffects: 'None',

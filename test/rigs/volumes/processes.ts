@@ -1,5 +1,6 @@
 // What the kernel says about the processes of the rig's own PID namespace.
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { allProcesses } from '../../harness/processes.ts';
 
 /** Empty once the process has ended. */
 function read(path: string): string {
@@ -12,14 +13,10 @@ function read(path: string): string {
 
 const readOf = (pid: number, file: string): string => read(`/proc/${pid}/${file}`);
 
-const allProcesses = (): number[] =>
-  readdirSync('/proc')
-    .map(Number)
-    .filter(Number.isInteger)
-    .sort((a, b) => a - b);
+const oldestFirst = (): number[] => allProcesses().sort((a, b) => a - b);
 
 export const processesNamed = (...names: string[]): number[] =>
-  allProcesses().filter((pid) => names.includes(readOf(pid, 'comm').trim()) && readOf(pid, 'cmdline') !== '');
+  oldestFirst().filter((pid) => names.includes(readOf(pid, 'comm').trim()) && readOf(pid, 'cmdline') !== '');
 
 export const commandLineOf = (pid: number): string => readOf(pid, 'cmdline').replaceAll('\0', ' ');
 
@@ -42,7 +39,7 @@ export function volumeUsers(): VolumeUser[] {
     pod: readOf(pid, 'root/etc/hostname').trim(),
     mounts: readOf(pid, 'mountinfo'),
   });
-  const users = allProcesses()
+  const users = oldestFirst()
     .filter(hasVolume)
     // While runc starts a container, its mount table still has the directories of all nodes.
     .filter((pid) => knownUsers.has(pid) || !readOf(pid, 'comm').startsWith('runc'))

@@ -4,7 +4,7 @@ import { createHttpsClient, type HttpsClient } from '../../../daemon/client/http
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { folderOf, nodePasswordOf } from '../../../daemon/volumes/backups/restic/volume-repositories.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
-import { runCommand } from '../../harness/commands.ts';
+import { outputOf, runCommand } from '../../harness/commands.ts';
 import { Disk } from '../../harness/disk.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { NodeSite, repositoryPassword } from '../../harness/sites/node-site.ts';
@@ -116,8 +116,6 @@ export class VolumeSite extends NodeSite {
 
   /** Returns the output of a command of balsactl that must succeed. */
   async succeed(...args: string[]): Promise<string> {
-    const { code, stdout, stderr } = await this.balsactl(args);
-    if (code !== 0) throw new Error(`balsactl ${args.join(' ')}: exit ${code}\n${stdout}${stderr}`);
-    return stdout;
+    return outputOf(`balsactl ${args.join(' ')}`, await this.balsactl(args));
   }
 }

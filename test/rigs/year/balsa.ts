@@ -3,9 +3,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import type { Scope } from '../../bench/common/clean-up.ts';
 import { startServer } from '../../bench/common/processes.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { copyRelease, makeNextRelease } from '../../harness/sites/release-folder.ts';
 import { localPathClass } from '../../harness/volumes.ts';
@@ -72,7 +72,7 @@ export class Balsa implements Cluster {
     for (const host of others) await this.join(host, true);
     if (this.replicatesVolumes) await site.apply([localPathClass('replicated', { replicas: '2' })]);
 
-    const flags = ['--config=/dev/null', `--addr=${site.address}:${backupPort}`, scratchDirectory(this.#scope)];
+    const flags = ['--config=/dev/null', `--addr=${site.address}:${backupPort}`, temporaryDirectory(this.#scope)];
     const rclone = join(fetched.rclone(), 'bin/rclone');
     const repository = await startServer(rclone, ['serve', 'restic', ...flags], site.options.logs);
     this.#scope.teardown(() => repository.stop());

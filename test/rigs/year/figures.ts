@@ -2,14 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { figure, printComparison, printHeader, printRow } from '../../bench/common/markdown.ts';
-import {
-  commandOf,
-  cpuSeconds,
-  procFile,
-  proportionalMebibytes,
-  withDescendants,
-} from '../../bench/common/processes.ts';
+import { commandOf, cpuSeconds, procFile, proportionalMebibytes } from '../../bench/common/processes.ts';
 import type { SystemdHost } from '../../harness/machines/systemd-host.ts';
+import { withDescendants } from '../../harness/processes.ts';
 import { log } from '../program.ts';
 import type { Stack } from './stack.ts';
 

@@ -22,17 +22,18 @@ import { once } from 'node:events';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { shippedStack } from '../../../scripts/test/shipped-stack.ts';
 import { type Scope, withCleanUp } from '../../bench/common/clean-up.ts';
-import { scratchDirectory } from '../../bench/common/testbed.ts';
 import { fetchNfs, startNas } from '../../harness/applications/nas.ts';
 import { layoutOf, pushImage, startRegistry } from '../../harness/applications/registry.ts';
 import { traefik } from '../../harness/applications/web.ts';
 import { sh } from '../../harness/commands.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
+import { ownProcesses } from '../../harness/own-host.ts';
 import { buildArchive } from '../../stacks/build-archive.ts';
 import { archiveOf, previousRelease } from '../../stacks/release.ts';
-import { enterNamespaces, ownProcesses } from '../namespaces.ts';
+import { enterNamespaces } from '../namespaces.ts';
 import { choose, finish, log, optionsOf, refuse } from '../program.ts';
 import { Random } from '../simulation/random.ts';
 import { Balsa } from './balsa.ts';
@@ -76,7 +77,7 @@ enterNamespaces(import.meta.url, '--net', ...ownProcesses);
 
 /** Keeps the changes of the NAS and of systemd-nspawn from this machine. */
 function hideHostFiles(scope: Scope): void {
-  const scratch = scratchDirectory(scope);
+  const scratch = temporaryDirectory(scope);
   sh(`mount -t tmpfs tmpfs /run; ip link set lo up
     for path in /etc /var/lib; do
       mkdir -p ${scratch}/upper$path ${scratch}/work$path

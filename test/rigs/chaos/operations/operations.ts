@@ -92,7 +92,7 @@ const reset: Operation['run'] = (cluster, host, killAfterMs) =>
 async function restore(cluster: Cluster, host: Host, killAfterMs?: number): Promise<void> {
   const { file, writes, ca } = cluster.random.pick(cluster.snapshots);
   const undoesRotation = ca !== caOf(host);
-  const here = [`--data-dir=${host.node.dataDir}`, `--node-name=${host.name}`, `--node-ip=${host.address}`];
+  const here = host.node.identityFlags;
   await recover(cluster, host, killAfterMs, async () => {
     const { stderr } = await host.balsactl('snapshot', 'restore', file, '--replace', '--role=server', ...here);
     if (undoesRotation && killAfterMs === undefined) match(stderr, /\bCAs\b/);

@@ -1,10 +1,11 @@
 // The operations that use `balsad rejoin`.
 import { deepStrictEqual, rejects } from 'node:assert';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventuallySucceeds } from '../../../../daemon/lib/testing/eventually.ts';
 import { killProcesses } from '../../../harness/commands.ts';
+import { write } from '../../../harness/files.ts';
 import { type Host, timeoutMs } from '../../../harness/sites/host.ts';
 import { eventually } from '../../../harness/test-node.ts';
 import type { Cluster } from './cluster.ts';
@@ -23,8 +24,7 @@ async function lasting(cluster: Cluster, host: Host): Promise<object> {
 /** Runs `command`, first with a kill if there is one, and waits until the node is Ready with all that it had. */
 async function keeping(cluster: Cluster, host: Host, killAfterMs: number | undefined, command: () => Promise<unknown>) {
   for (const path of ownFiles.map((each) => join(host.node.dataDir, each))) {
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, 'precious');
+    write(path, 'precious');
   }
   if (host === cluster.agent) await eventually('one pod is left', () => host.processes('pause').length === 1);
   const before = await lasting(cluster, host);

@@ -1,5 +1,7 @@
 // The stolen node's kubelet gives wrong answers to all that the API server asks it for a user.
-import { forEachAtOnce, type Request } from '../caller.ts';
+
+import { forEachAtOnce } from '../../../harness/at-once.ts';
+import type { Request } from '../caller.ts';
 import { resourceOf } from '../discovery.ts';
 import { redirectTarget, wrongAnswers } from '../mock-kubelet.ts';
 import type { Activity, Rig } from '../rig.ts';

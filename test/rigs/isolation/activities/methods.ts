@@ -3,9 +3,10 @@
 import { join } from 'node:path';
 import { type Client, Metadata, status } from '@grpc/grpc-js';
 import { readCa } from '../../../../daemon/pki/pki.ts';
+import { forEachAtOnce } from '../../../harness/at-once.ts';
 import { methodRows } from '../../../integration/trust/method-table.ts';
 import { clientAt, type Method } from '../../../integration/trust/methods.ts';
-import { type Caller, forEachAtOnce, type Json } from '../caller.ts';
+import type { Caller, Json } from '../caller.ts';
 import { allMethods } from '../connection.ts';
 import { intruderName, markerName, victim, victimPods } from '../markers.ts';
 import type { Activity, Rig } from '../rig.ts';

@@ -1,5 +1,7 @@
 // Each credential tries every verb on every resource, every form of query, and every other path of the API and the kubelets.
-import { forEachAtOnce, isSuccess, type Json, type Request } from '../caller.ts';
+
+import { forEachAtOnce } from '../../../harness/at-once.ts';
+import { isSuccess, type Json, type Request } from '../caller.ts';
 import { objectsOf, pathOf, type Resource } from '../discovery.ts';
 import { intruderName, markerName, victim, victimPods } from '../markers.ts';
 import type { Activity, Rig } from '../rig.ts';

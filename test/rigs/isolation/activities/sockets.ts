@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { pollUntil } from '../../../../daemon/lib/retry.ts';
 import { connectionLimits } from '../../../../daemon/transport/connection-limits.ts';
-import { forEachAtOnce } from '../caller.ts';
+import { forEachAtOnce } from '../../../harness/at-once.ts';
 import { callAt, ignore, openTcp, reached, request, withSession } from '../connection.ts';
 import { type Endpoint, findListeners, waysTo } from '../listeners.ts';
 import type { Activity, Rig } from '../rig.ts';

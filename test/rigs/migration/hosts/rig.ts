@@ -7,12 +7,13 @@
 // tried. For --nodes, give each host a subdirectory with its files, such as etc/systemd/system/k3s.service. Its
 // prepare.sh, if any, runs before k3s starts. HAProxy is at 10.77.0.2. The servers and then the agents get the
 // following addresses on eth0, in the order of their names. No host reaches a registry.
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { errorMessage } from '../../../../daemon/lib/errors.ts';
+import { temporaryDirectory } from '../../../../daemon/lib/testing/temporary-directory.ts';
 import { withCleanUp } from '../../../bench/common/clean-up.ts';
 import { enterPrivateNetwork } from '../../../harness/private-network.ts';
+import { copyRelease } from '../../../harness/sites/release-folder.ts';
 import { buildArchive } from '../../../stacks/build-archive.ts';
 import { log, optionsOf } from '../../program.ts';
 import { preparePrograms } from '../source/programs.ts';
@@ -33,11 +34,9 @@ const out = join(options.out, `hosts-${options.nodes ? basename(options.nodes) :
 mkdirSync(out, { recursive: true });
 writeFileSync(join(out, 'transcript.txt'), '');
 await withCleanUp(async (scope) => {
-  const shared = mkdtempSync(join(tmpdir(), 'balsa-migration-'));
-  scope.teardown(() => rmSync(shared, { recursive: true }));
+  const shared = temporaryDirectory(scope);
   chmodSync(shared, 0o755);
-  for (const suffix of ['', '.sha256']) copyFileSync(`${archive}${suffix}`, join(shared, `balsa.tar.gz${suffix}`));
-  copyFileSync(join(dirname(archive), 'install.sh'), join(shared, 'install.sh'));
+  copyRelease(archive, shared);
   if (options.nodes === undefined) writeFiveNodes(shared);
   const site = await bootSite(scope, readNodes(options.nodes ?? shared), {
     shared,

@@ -8,7 +8,7 @@ import type { Scope } from '../../../bench/common/clean-up.ts';
 import { type ServerProcess, startServer } from '../../../bench/common/processes.ts';
 import { shieldSysctls, Testbed } from '../../../bench/common/testbed.ts';
 import { createCgroupRoot } from '../../../bench/node/kubelet.ts';
-import { runCommand } from '../../../harness/commands.ts';
+import { outputOf, runCommand } from '../../../harness/commands.ts';
 import { isOnOwnHost } from '../../../harness/own-host.ts';
 import { eventually, type TestNode } from '../../../harness/test-node.ts';
 import { programPath } from '../../differential/programs.ts';
@@ -79,9 +79,7 @@ export class SourceCluster {
   async #run(program: string, args: readonly string[], input?: string): Promise<string> {
     const env = { ...process.env, HOME: this.host.directory, KUBECONFIG: k3s.directKubeconfig };
     const command = this.host.namespace.enter([programPath(program), ...args]);
-    const { code, stdout, stderr } = await runCommand(...command, { input, env, timeout: timeoutMs });
-    if (code !== 0) throw new Error(`${program} ${args.join(' ')}: exit ${code}\n${stderr}`);
-    return stdout;
+    return outputOf(`${program} ${args.join(' ')}`, await runCommand(...command, { input, env, timeout: timeoutMs }));
   }
 
   kubectl(args: readonly string[], input?: string): Promise<string> {

@@ -1,5 +1,3 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
 import {
   clientCertificate,
   newCa,
@@ -7,6 +5,7 @@ import {
   type TestingPair,
 } from '../../../../daemon/api/testing/certificates.ts';
 import { writeKubeconfig } from '../../../../daemon/client/kubeconfig.ts';
+import { write } from '../../../harness/files.ts';
 import * as k3s from './layout.ts';
 
 export type Role = 'server' | 'agent';
@@ -17,10 +16,7 @@ export interface Credentials {
   readonly pairs: Readonly<Record<'ca' | 'admin' | 'serving', TestingPair>>;
 }
 
-export function writeWithDirectory(path: string, content: string | Buffer): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content, { mode: 0o600 });
-}
+export const writeWithDirectory = (path: string, content: string | Buffer): void => write(path, content, 0o600);
 
 /** kube-apiserver runs at the first of the API's `addresses`. */
 export function newCredentials(addresses: readonly string[]): Credentials {

@@ -2,10 +2,11 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
 import { startKubeProxy } from '../../../bench/common/kubernetes-node.ts';
-import { procFile, withDescendants } from '../../../bench/common/processes.ts';
+import { procFile } from '../../../bench/common/processes.ts';
 import { startKubelet, startRuntime } from '../../../bench/node/kubelet.ts';
 import { killProcesses } from '../../../harness/commands.ts';
 import { unmountBelow } from '../../../harness/namespace.ts';
+import { allProcesses, withDescendants } from '../../../harness/processes.ts';
 import { eventually, type TestNode } from '../../../harness/test-node.ts';
 import * as k3s from './layout.ts';
 
@@ -44,10 +45,7 @@ export async function startAgent(host: TestNode, client: ApiClient): Promise<voi
 export async function killNode(host: TestNode): Promise<void> {
   const isShim = (pid: number) => /containerd-shim.*\0\/run\/k3s\//.test(procFile(pid, 'cmdline') ?? '');
   await eventually("the node's processes have ended", () => {
-    const running = withDescendants([
-      ...host.ownProcesses(),
-      ...readdirSync('/proc').map(Number).filter(Boolean).filter(isShim),
-    ]);
+    const running = withDescendants([...host.ownProcesses(), ...allProcesses().filter(isShim)]);
     killProcesses(running);
     return running.length === 0;
   });

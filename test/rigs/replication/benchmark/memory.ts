@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { pods } from '../../../../daemon/apimachinery/types/resources.ts';
 import { printHeader, printRow } from '../../../bench/common/markdown.ts';
 import type { StorageMachine } from '../../../harness/machines/storage-machine.ts';
+import { claim } from '../../../harness/volumes.ts';
 import type { ReplicationSite } from '../site.ts';
 import { deleteVolumes, onFirstMachine, waitForProtectedVolumes } from './volumes.ts';
 
@@ -29,17 +30,7 @@ async function memoryOf(machine: StorageMachine): Promise<number[]> {
 
 /** A volume is made for its first pod. */
 async function addVolumes(site: ReplicationSite, names: readonly string[]): Promise<void> {
-  const claimSpec = {
-    storageClassName: 'replicated',
-    accessModes: ['ReadWriteOnce'],
-    resources: { requests: { storage: '10Mi' } },
-  };
-  const claims = names.map((name) => ({
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata: { name },
-    spec: claimSpec,
-  }));
+  const claims = names.map((name) => claim(name, { size: '10Mi', storageClassName: 'replicated' }));
   const volumeMounts = names.map((name) => ({ name, mountPath: `/${name}` }));
   const spec = {
     ...onFirstMachine,

@@ -77,8 +77,7 @@ async function restoredStore(app: App): Promise<void> {
   await app.write('tuesday');
 
   await server.stop();
-  const here = [`--data-dir=${server.dataDir}`, `--node-name=${server.name}`, `--node-ip=${server.namespace.address}`];
-  await server.balsactlOutput('snapshot', 'restore', snapshot, '--replace', ...here);
+  await server.balsactlOutput('snapshot', 'restore', snapshot, '--replace', ...server.identityFlags);
   await Promise.all([server.start(options.timeoutMs), old.powerOn()]);
   const isDisputed = async () => (await app.health()).every(({ message }) => message.includes('was restored'));
   await app.site.retry('the dispute shows', isDisputed, 2000);
