@@ -15,7 +15,7 @@ import { defaultPlugins } from '../../daemon/scheduler/plugins.ts';
 import { podInfoOf } from '../../daemon/scheduler/pod-info.ts';
 import { PodPlacer } from '../../daemon/scheduler/schedule-pod.ts';
 import { SchedulerCache } from '../../daemon/scheduler/scheduler-cache.ts';
-import type { SchedulerListers } from '../../daemon/scheduler/scheduler-listers.ts';
+import { listedResources, type SchedulerListers } from '../../daemon/scheduler/scheduler-listers.ts';
 import { objectionsFor, type Refusal } from './objections.ts';
 
 interface ClusterObjects {
@@ -24,25 +24,6 @@ interface ClusterObjects {
   /** Undefined: the objects are not known. */
   list<T extends KubernetesObject>(resource: Resource<T>): readonly T[] | undefined;
 }
-
-const listed: Readonly<Record<keyof SchedulerListers, Resource>> = {
-  namespaces: resources.namespaces,
-  services: resources.services,
-  replicationControllers: resources.replicationcontrollers,
-  replicaSets: resources.replicasets,
-  statefulSets: resources.statefulsets,
-  volumes: resources.persistentvolumes,
-  claims: resources.persistentvolumeclaims,
-  storageClasses: resources.storageclasses,
-  csiNodes: resources.csinodes,
-  csiDrivers: resources.csidrivers,
-  volumeAttachments: resources.volumeattachments,
-  storageCapacities: resources.csistoragecapacities,
-  resourceClaims: resources.resourceclaims,
-  resourceSlices: resources.resourceslices,
-  deviceClasses: resources.deviceclasses,
-  disruptionBudgets: resources.poddisruptionbudgets,
-};
 
 /** Listers that ask for a resource when a filter first uses it. `onUnknown` is called for one that is not known. */
 function listersOf(facts: ClusterObjects, onUnknown: () => void): SchedulerListers {
@@ -54,7 +35,7 @@ function listersOf(facts: ClusterObjects, onUnknown: () => void): SchedulerListe
     return { lister, hasSynced: () => true, addHandler: () => () => {}, addIndex: lister.addIndex.bind(lister) };
   };
   const listers = {};
-  for (const [name, resource] of Object.entries(listed)) {
+  for (const [name, resource] of Object.entries<Resource>(listedResources)) {
     let informer: Informer<KubernetesObject> | undefined;
     Object.defineProperty(listers, name, { get: () => (informer ??= informerOf(resource)) });
   }

@@ -15,8 +15,10 @@ import type { SchedulerCache } from './scheduler-cache.ts';
 import type { SchedulerListers } from './scheduler-listers.ts';
 import type { SchedulingQueue } from './scheduling-queue.ts';
 
+/** Pods that ask for another scheduler are left to it. */
+export const schedulerName = 'default-scheduler';
+
 export interface ClusterWatcherOptions {
-  readonly schedulerName: string;
   readonly cache: SchedulerCache;
   readonly nominated: NominatedPods;
   readonly listers: SchedulerListers;
@@ -52,7 +54,7 @@ export function watchCluster(options: ClusterWatcherOptions): () => void {
     listers.storageClasses.addHandler(volumeChange),
     listers.volumeAttachments.addHandler({ onDelete: volumeChange.onUpdate }),
     listers.csiNodes.addHandler(volumeChange),
-    listers.csiDrivers.addHandler({ ...volumeChange, onDelete: volumeChange.onUpdate }),
+    listers.csiDrivers.addHandler(volumeChange),
     listers.storageCapacities.addHandler(volumeChange),
     listers.resourceClaims.addHandler({ onAdd: claimChange, onUpdate: claimChange, onDelete: deviceChange }),
     listers.resourceSlices.addHandler({ onAdd: deviceChange, onUpdate: deviceChange, onDelete: deviceChange }),
@@ -114,10 +116,10 @@ function followNomination({ cache, nominated }: ClusterWatcherOptions, pod: Pod,
 }
 
 function podHandler(options: ClusterWatcherOptions) {
-  const { schedulerName, cache, nominated, queue } = options;
+  const { cache, nominated, queue } = options;
   const placed = (pod: Pod): boolean => Boolean(pod.spec.nodeName) && !isPodTerminal(pod);
   const waiting = (pod: Pod): boolean =>
-    !pod.spec.nodeName && !isPodTerminal(pod) && (pod.spec.schedulerName ?? 'default-scheduler') === schedulerName;
+    !pod.spec.nodeName && !isPodTerminal(pod) && (pod.spec.schedulerName ?? schedulerName) === schedulerName;
   const drop = (pod: Pod): void => {
     const { uid } = podInfoOf(pod);
     queue.delete(uid);

@@ -4,14 +4,11 @@ import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import { node, pod } from '../apimachinery/testing/objects.ts';
 import { deviceclasses, nodes, pods, resourceclaims, resourceslices } from '../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
-import { createLogger } from '../lib/logger.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
-import { startScheduler } from './scheduler.ts';
 import { exactly, podWithClaims, slice } from './testing/device-objects.ts';
+import { startTestScheduler } from './testing/test-scheduler.ts';
 
-const logger = createLogger('test', 'silent');
 const key = (name) => ({ namespace: 'default', name });
 const whole = (name, fields = {}) => pod(name, { requests: { cpu: '4' }, ...fields });
 const timeout = () => {
@@ -28,9 +25,7 @@ async function start(t, waiting, { frozen, prepare, meanwhile }) {
   client.watch = (resource, options) =>
     watch(resource, resource === frozen ? { ...options, namespace: 'none' } : options);
   prepare?.(client);
-  const informers = createSharedInformers(client, logger, { clock });
-  const scheduler = await startScheduler({ client, informers, logger, clock, random: () => 0 });
-  t.teardown(() => scheduler.stop().then(() => informers.stop()));
+  t.teardown((await startTestScheduler(client, clock, { random: () => 0 })).stop);
   await meanwhile?.(client);
   await client.settle();
   return { client, clock, get: (name) => client.settle().then(() => client.get(pods, key(name))) };

@@ -1,13 +1,8 @@
-import { Counter, Gauge, Histogram } from 'prom-client';
+import { Counter, exponentialBuckets, Gauge, Histogram } from 'prom-client';
 import { metrics } from '../lib/metrics/metrics.ts';
 
 const registers = [metrics];
 const profile = 'default-scheduler';
-
-/** `count` bounds from `start` on, each `factor` times the one before. */
-function exponential(start: number, factor: number, count: number): number[] {
-  return Array.from({ length: count }, (_, i) => start * factor ** i);
-}
 
 const pending = new Gauge({
   name: 'scheduler_pending_pods',
@@ -31,26 +26,26 @@ const attemptDuration = new Histogram({
   name: 'scheduler_scheduling_attempt_duration_seconds',
   help: 'Seconds that an attempt takes, binding included.',
   labelNames: ['profile', 'result'],
-  buckets: exponential(0.001, 2, 15),
+  buckets: exponentialBuckets(0.001, 2, 15),
   registers,
 });
 const algorithmDuration = new Histogram({
   name: 'scheduler_scheduling_algorithm_duration_seconds',
   help: 'Seconds that choosing a node takes.',
-  buckets: exponential(0.001, 2, 15),
+  buckets: exponentialBuckets(0.001, 2, 15),
   registers,
 });
 const podAttempts = new Histogram({
   name: 'scheduler_pod_scheduling_attempts',
   help: 'Attempts that a pod needed until it was placed.',
-  buckets: exponential(1, 2, 5),
+  buckets: exponentialBuckets(1, 2, 5),
   registers,
 });
 const podDuration = new Histogram({
   name: 'scheduler_pod_scheduling_sli_duration_seconds',
   help: 'E2e latency for a pod being scheduled, from the time the pod enters the scheduling queue and might involve multiple scheduling attempts.',
   labelNames: ['attempts'],
-  buckets: exponential(0.01, 2, 20),
+  buckets: exponentialBuckets(0.01, 2, 20),
   registers,
 });
 const preemptionAttempts = new Counter({
@@ -61,7 +56,7 @@ const preemptionAttempts = new Counter({
 const preemptionVictims = new Histogram({
   name: 'scheduler_preemption_victims',
   help: 'Pods that one preemption takes away.',
-  buckets: exponential(1, 2, 7),
+  buckets: exponentialBuckets(1, 2, 7),
   registers,
 });
 const cacheSize = new Gauge({
@@ -72,19 +67,15 @@ const cacheSize = new Gauge({
 });
 
 /** The size of each queue, under the names dashboards know. */
-export const pendingPods = {
-  set(queue: string, size: number): void {
-    if (queue !== 'inflight') {
-      pending.labels(queue).set(size);
-    }
-  },
-};
+export function setPendingPods(queue: string, size: number): void {
+  if (queue !== 'inflight') {
+    pending.labels(queue).set(size);
+  }
+}
 
-export const incomingPods = {
-  add(event: string, queue: string): void {
-    incoming.labels(event, queue).inc();
-  },
-};
+export function countIncomingPod(event: string, queue: string): void {
+  incoming.labels(event, queue).inc();
+}
 
 export type AttemptResult = 'scheduled' | 'unschedulable' | 'error';
 

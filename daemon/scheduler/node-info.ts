@@ -2,6 +2,7 @@ import type { HostPort } from '../apimachinery/host-ports.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Node, Taint } from '../apimachinery/types/core-v1.ts';
 import { isAgreedDown } from '../node-loss/rules/node-loss.ts';
+import { bump } from './pod-counts.ts';
 import { type PodInfo, type Resources, resourcesOf } from './pod-info.ts';
 
 const noLabels: ReadonlyMap<string, string> = new Map();
@@ -144,14 +145,8 @@ export class NodeInfo {
       }
     }
     for (const { ip, protocol, port } of pod.hostPorts) {
-      for (const key of [portKey(ip, protocol, port), portKey('*', protocol, port)]) {
-        const uses = (this.ports.get(key) ?? 0) + sign;
-        if (uses > 0) {
-          this.ports.set(key, uses);
-        } else {
-          this.ports.delete(key);
-        }
-      }
+      bump(this.ports, portKey(ip, protocol, port), sign);
+      bump(this.ports, portKey('*', protocol, port), sign);
     }
   }
 }

@@ -10,12 +10,7 @@ export class NominatedPods {
   set(pod: PodInfo, nodeName: string): void {
     this.delete(pod.uid, nodeName);
     this.#byPod.set(pod.uid, nodeName);
-    const pods = this.#byNode.get(nodeName);
-    if (pods === undefined) {
-      this.#byNode.set(nodeName, new Map([[pod.uid, pod]]));
-    } else {
-      pods.set(pod.uid, pod);
-    }
+    this.#byNode.getOrInsertComputed(nodeName, () => new Map()).set(pod.uid, pod);
   }
 
   /** `goesTo`: the node on which the pod uses resources from now on, if any. */

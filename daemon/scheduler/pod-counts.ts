@@ -42,7 +42,8 @@ export class PodCounts {
   }
 }
 
-function bump(counts: Map<string, number>, key: string, by: number): void {
+/** Changes the count of `key`. The map holds only the counts above zero. */
+export function bump<Key>(counts: Map<Key, number>, key: Key, by: number): void {
   const next = (counts.get(key) ?? 0) + by;
   if (next > 0) {
     counts.set(key, next);

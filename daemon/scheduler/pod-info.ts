@@ -1,3 +1,4 @@
+import { claimNameOf } from '../apimachinery/attached-volume.ts';
 import { heldResources } from '../apimachinery/held-resources.ts';
 import { type HostPort, hostPortsOf, isSidecar } from '../apimachinery/host-ports.ts';
 import { type LabelMatcher, labelSelectorMatcher, matchNothing } from '../apimachinery/label-selector.ts';
@@ -52,16 +53,7 @@ const noTerms: readonly AffinityTerm[] = [];
 const infos = new WeakMap<Pod, PodInfo>();
 
 export function podInfoOf(pod: Pod): PodInfo {
-  let info = infos.get(pod);
-  if (info === undefined) {
-    info = makePodInfo(pod);
-    infos.set(pod, info);
-  }
-  return info;
-}
-
-function podPriority(pod: Pod): number {
-  return pod.spec.priority ?? 0;
+  return infos.getOrInsertComputed(pod, makePodInfo);
 }
 
 function makePodInfo(pod: Pod): PodInfo {
@@ -80,7 +72,7 @@ function makePodInfo(pod: Pod): PodInfo {
     pod,
     uid: pod.metadata.uid ?? `${namespace}/${pod.metadata.name}`,
     namespace,
-    priority: podPriority(pod),
+    priority: pod.spec.priority ?? 0,
     requests: requests.total,
     nonZeroMilliCpu: requests.nonZeroMilliCpu,
     nonZeroMemory: requests.nonZeroMemory,
@@ -92,7 +84,7 @@ function makePodInfo(pod: Pod): PodInfo {
     hasAffinity:
       requiredAffinity.length + requiredAntiAffinity.length + preferredAffinity.length + preferredAntiAffinity.length >
       0,
-    claims: claimsOf(pod),
+    claims: (pod.spec.volumes ?? []).flatMap((volume) => claimNameOf(pod.metadata.name ?? '', volume) ?? []),
   };
 }
 
@@ -128,18 +120,6 @@ export function termMatches(
     (term.namespaces.has(pod.metadata.namespace ?? '') || term.namespaceSelector.matches(namespaceLabels)) &&
     term.selector.matches(pod.metadata.labels)
   );
-}
-
-function claimsOf(pod: Pod): string[] {
-  const claims: string[] = [];
-  for (const volume of pod.spec.volumes ?? []) {
-    if (volume.persistentVolumeClaim !== undefined) {
-      claims.push(volume.persistentVolumeClaim.claimName);
-    } else if (volume.ephemeral !== undefined) {
-      claims.push(`${pod.metadata.name}-${volume.name}`);
-    }
-  }
-  return claims;
 }
 
 interface Request extends Resources {

@@ -3,15 +3,11 @@ import t from 'tap';
 import { Random } from '../../test/rigs/simulation/random.ts';
 import { node } from '../apimachinery/testing/objects.ts';
 import { namespaces, nodes, pods } from '../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
-import { createLogger } from '../lib/logger.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
 import { defaultPlugins } from './plugins.ts';
-import { startScheduler } from './scheduler.ts';
 import { namespaceNames, randomLabels, randomNode, randomPod, randomRequests } from './testing/random-objects.ts';
-
-const logger = createLogger('test', 'silent');
+import { startTestScheduler } from './testing/test-scheduler.ts';
 
 /** Makes one change to the cluster, and returns its name. */
 async function change(client: FakeClient, random: Random, step: number): Promise<string> {
@@ -58,10 +54,9 @@ async function check(seed: number): Promise<void> {
   for (const name of namespaceNames) client.seed(namespaces, { metadata: { name } });
   for (let i = 0; i < 3; i++) client.seed(nodes, node(`n${i}`, randomNode(random)));
   for (let i = 0; i < 16; i++) client.seed(pods, randomPod(random, `p${i}`));
-  const informers = createSharedInformers(client, logger, { clock });
   let attempts = 0;
   const plugins = [{ name: 'Count', weight: 0, interests: [], filterFor: () => void attempts++ }, ...defaultPlugins];
-  const scheduler = await startScheduler({ client, informers, plugins, logger, clock, random: () => 0 });
+  await using _scheduler = await startTestScheduler(client, clock, { plugins, random: () => 0 });
   // An attempt that fails as before writes nothing, so the client alone cannot tell that the scheduler is idle.
   const settle = async () => {
     do {
@@ -69,26 +64,19 @@ async function check(seed: number): Promise<void> {
       await client.settle();
     } while (attempts > 0);
   };
-  try {
+  await settle();
+  for (let step = 0; step < 25; step++) {
+    const name = await change(client, random, step);
     await settle();
-    for (let step = 0; step < 25; step++) {
-      const name = await change(client, random, step);
-      await settle();
-      const before = client.actions.length;
-      // By then every pending pod has been tried again.
-      clock.advance(330_000);
-      await settle();
-      const late = client.actions
-        .slice(before)
-        .find(({ subresource, verb }) => subresource === 'binding' || verb === 'delete');
-      if (late)
-        throw new Error(
-          `step ${step}: ${name} should have led to ${late.verb} ${late.subresource} ${late.key} at once`,
-        );
-    }
-  } finally {
-    await scheduler.stop();
-    await informers.stop();
+    const before = client.actions.length;
+    // By then every pending pod has been tried again.
+    clock.advance(330_000);
+    await settle();
+    const late = client.actions
+      .slice(before)
+      .find(({ subresource, verb }) => subresource === 'binding' || verb === 'delete');
+    if (late)
+      throw new Error(`step ${step}: ${name} should have led to ${late.verb} ${late.subresource} ${late.key} at once`);
   }
 }
 

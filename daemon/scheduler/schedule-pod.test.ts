@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import type { Node, Pod, PodAffinityTerm, PodSpec } from '../apimachinery/types/core-v1.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
+import { staticInformer } from '../client/testing/static-informer.ts';
 import { NominatedPods } from './nominated-pods.ts';
 import type { Cycle } from './plugin.ts';
 import { defaultPlugins } from './plugins.ts';
@@ -9,9 +10,9 @@ import { podInfoOf } from './pod-info.ts';
 import { findPreemption } from './preemption.ts';
 import { enoughNodes, PodPlacer } from './schedule-pod.ts';
 import { SchedulerCache } from './scheduler-cache.ts';
-import { emptyListers } from './testing/empty-listers.ts';
+import { schedulerListers } from './scheduler-listers.ts';
 
-const listers = emptyListers();
+const listers = schedulerListers({ informer: () => staticInformer() });
 const client = new FakeClient();
 
 interface World {

@@ -35,8 +35,7 @@ export interface Unschedulable {
 }
 
 export type ScheduleResult =
-  | { readonly node: NodeInfo; readonly feasible: number; readonly evaluated: number }
-  | { readonly unschedulable: Unschedulable };
+  { readonly node: NodeInfo; readonly feasible: number } | { readonly unschedulable: Unschedulable };
 
 export interface ScheduleSettings {
   readonly plugins: readonly SchedulerPlugin[];
@@ -95,16 +94,11 @@ export class PodPlacer {
     const nominee = this.#nominee(cycle, filters);
     const feasible = nominee === undefined ? this.#search(cycle, filters, only, rejections, rejecting) : [nominee];
     if (feasible.length === 0) {
-      for (const name of narrowedBy) {
-        rejecting.add(name);
-      }
-      return {
-        unschedulable: { nodeCount: nodes.length, rejections, plugins: rejecting, narrowedBy, filters },
-      };
+      const plugins = rejecting.union(new Set(narrowedBy));
+      return { unschedulable: { nodeCount: nodes.length, rejections, plugins, narrowedBy, filters } };
     }
-    const evaluated = feasible.length + rejections.size;
     const node = feasible.length === 1 ? feasible[0]! : this.#best(cycle, feasible);
-    return { node, feasible: feasible.length, evaluated };
+    return { node, feasible: feasible.length };
   }
 
   #prepare(cycle: Cycle):
@@ -127,8 +121,7 @@ export class PodPlacer {
       }
       filters.push({ plugin, filter });
       if (filter.only !== undefined) {
-        const allowed: ReadonlySet<string> = filter.only;
-        only = only === undefined ? allowed : new Set([...only].filter((name) => allowed.has(name)));
+        only = only?.intersection(filter.only) ?? filter.only;
         narrowedBy.push(plugin.name);
       }
     }

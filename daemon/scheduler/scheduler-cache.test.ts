@@ -1,16 +1,11 @@
 import * as fc from 'fast-check';
 import t from 'tap';
 import { matchLabels } from '../apimachinery/label-selector.ts';
-import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
+import { node, pod } from '../apimachinery/testing/objects.ts';
+import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { NodeInfo } from './node-info.ts';
 import { podInfoOf, termMatches } from './pod-info.ts';
 import { SchedulerCache } from './scheduler-cache.ts';
-
-const nodeOf = (name: string, zone: string | undefined): Node => ({
-  metadata: { name, labels: { ...(zone === undefined ? {} : { zone }) } },
-  spec: {},
-  status: { allocatable: { cpu: '4', memory: '4Gi', pods: '10' } },
-});
 
 const antiAffinity = {
   podAntiAffinity: {
@@ -20,27 +15,17 @@ const antiAffinity = {
   },
 };
 
-const podOf = (name: string, app: string, nodeName: string, affine: boolean, leaving: boolean): Pod => ({
-  metadata: {
-    name,
-    namespace: 'x',
-    uid: name,
-    labels: { app },
-    ...(leaving ? { deletionTimestamp: '2026-01-01T00:00:00Z' } : {}),
-  },
-  spec: {
+function podOf(name: string, app: string, nodeName: string, affine: boolean, leaving: boolean): Pod {
+  const spec = {
     nodeName,
     priority: app === 'a' ? 1 : 2,
-    containers: [
-      {
-        name: 'c',
-        resources: { requests: { cpu: '100m', memory: '1Mi' } },
-        ports: [{ containerPort: 1, hostPort: 80 }],
-      },
-    ],
-    ...(affine ? { affinity: antiAffinity } : {}),
-  },
-});
+    requests: { cpu: '100m', memory: '1Mi' },
+    container: { ports: [{ containerPort: 1, hostPort: 80 }] },
+    affinity: affine ? antiAffinity : undefined,
+  };
+  const deletionTimestamp = leaving ? '2026-01-01T00:00:00Z' : undefined;
+  return pod(name, spec, { namespace: 'x', uid: name, labels: { app }, deletionTimestamp });
+}
 
 t.test('counts kept up to date are those of counting afresh', async () => {
   const step = fc.oneof(
@@ -117,7 +102,7 @@ t.test('counts kept up to date are those of counting afresh', async () => {
           cache.nodes.length === zones.size &&
           cache.podCount === placed.size &&
           cache.hasBelow(2) === least < 2 &&
-          cache.assumedCount === [...placed.values()].filter(({ assumed }) => assumed).length
+          placed.entries().every(([uid, { assumed }]) => cache.placementOf(uid)?.assumed === assumed)
         );
       };
       for (const action of steps) {
@@ -138,7 +123,7 @@ t.test('counts kept up to date are those of counting afresh', async () => {
             placed.delete(action.pod);
           }
         } else if (action.do === 'node') {
-          cache.setNode(nodeOf(action.node, action.zone));
+          cache.setNode(node(action.node, { labels: action.zone && { zone: action.zone } }));
           zones.set(action.node, action.zone);
         } else if (action.do === 'gone') {
           cache.removeNode(action.node);
@@ -155,14 +140,8 @@ t.test('counts kept up to date are those of counting afresh', async () => {
 
 t.test('nodes of different zones come in turn', async (t) => {
   const cache = new SchedulerCache();
-  for (const [name, zone] of [
-    ['a1', 'a'],
-    ['a2', 'a'],
-    ['a3', 'a'],
-    ['b1', 'b'],
-  ] as const) {
-    cache.setNode({ ...nodeOf(name, undefined), metadata: { name, labels: { 'topology.kubernetes.io/zone': zone } } });
-  }
+  for (const name of ['a1', 'a2', 'a3', 'b1'])
+    cache.setNode(node(name, { labels: { 'topology.kubernetes.io/zone': name[0] } }));
   t.same(
     cache.nodes.map(({ name }) => name),
     ['a1', 'b1', 'a2', 'a3'],
@@ -194,15 +173,11 @@ t.test('what a pod requests', async (t) => {
 });
 
 t.test('whom a term means', async (t) => {
-  const other = (namespace: string): Pod => ({
-    metadata: { name: 'o', namespace, labels: { app: 'a' } },
-    spec: { containers: [] },
-  });
+  const other = (namespace: string) => pod('o', {}, { namespace, labels: { app: 'a' } });
   const termOf = (more: object) => {
     const term = { topologyKey: 'zone', labelSelector: { matchLabels: { app: 'a' } }, ...more };
     const affinity = { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
-    return podInfoOf({ metadata: { name: 'p', namespace: 'x' }, spec: { containers: [], affinity } })
-      .requiredAffinity[0]!;
+    return podInfoOf(pod('p', { affinity }, { namespace: 'x' })).requiredAffinity[0]!;
   };
   t.ok(termMatches(termOf({}), other('x'), undefined), 'its own namespace');
   t.notOk(termMatches(termOf({}), other('y'), undefined));

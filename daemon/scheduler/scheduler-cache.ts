@@ -3,6 +3,7 @@ import { equalJson } from '../apimachinery/json-value.ts';
 import type { Node, Pod } from '../apimachinery/types/core-v1.ts';
 import { AssumedClaims } from './devices/assumed-claims.ts';
 import { NodeInfo } from './node-info.ts';
+import { bump } from './pod-counts.ts';
 import { type PodInfo, podInfoOf } from './pod-info.ts';
 import { SelectorCounts } from './selector-counts.ts';
 import { TermCounts } from './term-counts.ts';
@@ -50,26 +51,13 @@ export class SchedulerCache {
     return this.#list;
   }
 
-  get assumedCount(): number {
-    let count = 0;
-    for (const { assumed } of this.#pods.values()) {
-      count += assumed ? 1 : 0;
-    }
-    return count;
-  }
-
   get podCount(): number {
     return this.#pods.size;
   }
 
   /** Whether any pod on any node has a lower priority than this. */
   hasBelow(priority: number): boolean {
-    for (const known of this.#priorities.keys()) {
-      if (known < priority) {
-        return true;
-      }
-    }
-    return false;
+    return this.#priorities.keys().some((known) => known < priority);
   }
 
   node(name: string): NodeInfo | undefined {
@@ -92,7 +80,7 @@ export class SchedulerCache {
     this.#countImages(info, -1);
     info.setNode(node);
     this.#countImages(info, 1);
-    if (old === undefined || !sameLabels(old, node)) {
+    if (old === undefined || !equalJson(old.metadata.labels, node.metadata.labels)) {
       this.#list = undefined;
       this.#forgetLabels();
     }
@@ -192,7 +180,7 @@ export class SchedulerCache {
     if (isHeld(info.pod)) this.#held.add(info.uid);
     this.counts.podMoved(info, nodeName, 1);
     this.terms.podMoved(info, nodeName, 1);
-    this.#priorities.set(info.priority, (this.#priorities.get(info.priority) ?? 0) + 1);
+    bump(this.#priorities, info.priority, 1);
   }
 
   #remove(uid: string): void {
@@ -204,12 +192,7 @@ export class SchedulerCache {
     this.#held.delete(uid);
     this.counts.podMoved(placed.info, placed.nodeName, -1);
     this.terms.podMoved(placed.info, placed.nodeName, -1);
-    const left = (this.#priorities.get(placed.info.priority) ?? 0) - 1;
-    if (left > 0) {
-      this.#priorities.set(placed.info.priority, left);
-    } else {
-      this.#priorities.delete(placed.info.priority);
-    }
+    bump(this.#priorities, placed.info.priority, -1);
     const node = this.#nodes.get(placed.nodeName);
     if (node !== undefined) {
       node.removePod(uid);
@@ -229,22 +212,8 @@ export class SchedulerCache {
   }
 
   #countImages(info: NodeInfo, by: 1 | -1): void {
-    for (const name of info.imageSizes.keys()) {
-      const count = (this.imageNodes.get(name) ?? 0) + by;
-      if (count > 0) {
-        this.imageNodes.set(name, count);
-      } else {
-        this.imageNodes.delete(name);
-      }
-    }
+    for (const name of info.imageSizes.keys()) bump(this.imageNodes, name, by);
   }
-}
-
-function sameLabels(a: Node, b: Node): boolean {
-  const before = a.metadata.labels ?? {};
-  const after = b.metadata.labels ?? {};
-  const keys = Object.keys(before);
-  return keys.length === Object.keys(after).length && keys.every((key) => before[key] === after[key]);
 }
 
 function zoneOf(info: NodeInfo): string {
@@ -252,16 +221,7 @@ function zoneOf(info: NodeInfo): string {
 }
 
 function interleaveZones(nodes: readonly NodeInfo[]): readonly NodeInfo[] {
-  const zones = new Map<string, NodeInfo[]>();
-  for (const node of nodes) {
-    const zone = zoneOf(node);
-    const members = zones.get(zone);
-    if (members === undefined) {
-      zones.set(zone, [node]);
-    } else {
-      members.push(node);
-    }
-  }
+  const zones = Map.groupBy(nodes, zoneOf);
   if (zones.size <= 1) {
     return nodes;
   }

@@ -1,38 +1,34 @@
-import type { ReplicaSet, StatefulSet } from '../apimachinery/types/apps-v1.ts';
-import type {
-  Namespace,
-  PersistentVolume,
-  PersistentVolumeClaim,
-  ReplicationController,
-  Service,
-} from '../apimachinery/types/core-v1.ts';
-import type { PodDisruptionBudget } from '../apimachinery/types/policy-v1.ts';
-import type { DeviceClass, ResourceClaim, ResourceSlice } from '../apimachinery/types/resource-v1.ts';
-import type {
-  CSIDriver,
-  CSINode,
-  CSIStorageCapacity,
-  StorageClass,
-  VolumeAttachment,
-} from '../apimachinery/types/storage-v1.ts';
-import type { Informer } from '../client/informer.ts';
+import type { Resource } from '../apimachinery/resource.ts';
+import * as resources from '../apimachinery/types/resources.ts';
+import type { Informer, SharedInformers } from '../client/informer.ts';
 
 /** The objects that the plugins look up beside nodes and pods. */
-export interface SchedulerListers {
-  readonly namespaces: Informer<Namespace>;
-  readonly services: Informer<Service>;
-  readonly replicationControllers: Informer<ReplicationController>;
-  readonly replicaSets: Informer<ReplicaSet>;
-  readonly statefulSets: Informer<StatefulSet>;
-  readonly volumes: Informer<PersistentVolume>;
-  readonly claims: Informer<PersistentVolumeClaim>;
-  readonly storageClasses: Informer<StorageClass>;
-  readonly volumeAttachments: Informer<VolumeAttachment>;
-  readonly csiNodes: Informer<CSINode>;
-  readonly csiDrivers: Informer<CSIDriver>;
-  readonly storageCapacities: Informer<CSIStorageCapacity>;
-  readonly resourceClaims: Informer<ResourceClaim>;
-  readonly resourceSlices: Informer<ResourceSlice>;
-  readonly deviceClasses: Informer<DeviceClass>;
-  readonly disruptionBudgets: Informer<PodDisruptionBudget>;
+export const listedResources = {
+  namespaces: resources.namespaces,
+  services: resources.services,
+  replicationControllers: resources.replicationcontrollers,
+  replicaSets: resources.replicasets,
+  statefulSets: resources.statefulsets,
+  volumes: resources.persistentvolumes,
+  claims: resources.persistentvolumeclaims,
+  storageClasses: resources.storageclasses,
+  volumeAttachments: resources.volumeattachments,
+  csiNodes: resources.csinodes,
+  csiDrivers: resources.csidrivers,
+  storageCapacities: resources.csistoragecapacities,
+  resourceClaims: resources.resourceclaims,
+  resourceSlices: resources.resourceslices,
+  deviceClasses: resources.deviceclasses,
+  disruptionBudgets: resources.poddisruptionbudgets,
+} as const;
+
+type InformerOf<R> = R extends Resource<infer T> ? Informer<T> : never;
+
+export type SchedulerListers = {
+  readonly [Name in keyof typeof listedResources]: InformerOf<(typeof listedResources)[Name]>;
+};
+
+export function schedulerListers(informers: Pick<SharedInformers, 'informer'>): SchedulerListers {
+  const all = Object.entries<Resource>(listedResources).map(([name, resource]) => [name, informers.informer(resource)]);
+  return Object.fromEntries(all);
 }

@@ -1,7 +1,9 @@
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
 import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';
-import { pod } from '../apimachinery/testing/objects.ts';
+import { findCondition } from '../apimachinery/conditions.ts';
+import { node, type PodFields, pod } from '../apimachinery/testing/objects.ts';
+import { claim, claimVolumes, delayedClass, driver, volume } from '../apimachinery/testing/storage-objects.ts';
 import type { Event, Node, Pod } from '../apimachinery/types/core-v1.ts';
 import {
   csidrivers,
@@ -16,37 +18,26 @@ import {
   pods,
   storageclasses,
 } from '../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../client/shared-informers.ts';
 import { FakeClient } from '../client/testing/fake-client.ts';
-import { createLogger } from '../lib/logger.ts';
 import { until } from '../lib/testing/eventually.ts';
 import { ManualClock } from '../lib/testing/manual-clock.ts';
-import { startScheduler } from './scheduler.ts';
+import { startTestScheduler } from './testing/test-scheduler.ts';
 
-const logger = createLogger('test', 'silent');
-
-function node(name: string, more: { cpu?: string; labels?: Record<string, string>; spec?: Node['spec'] } = {}): Node {
-  const amounts = { cpu: more.cpu ?? '4', memory: '8Gi', pods: '110' };
-  return {
-    metadata: { name, labels: { 'kubernetes.io/hostname': name, ...more.labels } },
-    spec: more.spec ?? {},
-    status: { allocatable: amounts, capacity: amounts },
-  };
-}
-
-function pendingPod(
+const inX = { namespace: 'x' };
+const key = (name: string) => ({ ...inX, name });
+const pendingPod = (
   name: string,
-  more: { cpu?: string; labels?: Record<string, string>; spec?: Partial<Pod['spec']> } = {},
-): Pod {
-  const resources = more.cpu === undefined ? {} : { resources: { requests: { cpu: more.cpu } } };
-  return pod(
-    name,
-    { containers: [{ name: 'c', image: 'busybox', ...resources }], ...more.spec },
-    { namespace: 'x', ...(more.labels === undefined ? {} : { labels: more.labels }) },
-  );
-}
+  { cpu, labels, ...spec }: PodFields & { cpu?: string; labels?: Pod['metadata']['labels'] } = {},
+) => pod(name, { ...(cpu && { requests: { cpu } }), ...spec }, { ...inX, ...(labels && { labels }) });
+const claiming = (name: string, claimName = name) => pendingPod(name, { volumes: claimVolumes(claimName) });
+
+/** The term that means the pods of an app on the same node. */
+const onNodeOf = (app: string) => ({ labelSelector: { matchLabels: { app } }, topologyKey: 'kubernetes.io/hostname' });
+const near = (term) => ({ podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } });
+const apart = (term) => ({ podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } });
 
 async function setUp(
+  t: Test,
   objects: { nodes?: Node[]; pods?: Pod[]; loadedPlugins?: LoadedPlugins } = {},
   prepare?: (client: FakeClient) => void,
 ) {
@@ -56,43 +47,28 @@ async function setUp(
   client.seed(nodes, ...(objects.nodes ?? []));
   client.seed(pods, ...(objects.pods ?? []));
   prepare?.(client);
-  const informers = createSharedInformers(client, logger, { clock });
-  const scheduler = await startScheduler({
-    client,
-    informers,
-    loadedPlugins: objects.loadedPlugins,
-    logger,
-    clock,
-    random: () => 0.5,
-  });
+  t.teardown((await startTestScheduler(client, clock, { loadedPlugins: objects.loadedPlugins })).stop);
   const settle = () => client.settle();
+  const get = (name: string) => settle().then(() => client.get(pods, key(name)));
+  const condition = async (name: string) => findCondition((await get(name)).status?.conditions, 'PodScheduled');
   await settle();
   return {
     client,
     clock,
     settle,
-    async nodeOf(name: string) {
-      await settle();
-      return (await client.get(pods, { namespace: 'x', name })).spec.nodeName;
-    },
-    async condition(name: string) {
-      await settle();
-      const { status } = await client.get(pods, { namespace: 'x', name });
-      return status?.conditions?.find(({ type }) => type === 'PodScheduled');
-    },
+    get,
+    condition,
+    nodeOf: async (name: string) => (await get(name)).spec.nodeName,
+    why: async (name: string) => (await condition(name))?.message,
     async events(reason: string): Promise<Event[]> {
       await settle();
       return (await client.list(events)).items.filter((event) => event.reason === reason);
-    },
-    async stop() {
-      await scheduler.stop();
-      await informers.stop();
     },
   };
 }
 
 t.test('a pod gets a node, and an event says so', async (t) => {
-  const cluster = await setUp({ nodes: [node('n1')], pods: [pendingPod('a')] });
+  const cluster = await setUp(t, { nodes: [node('n1')], pods: [pendingPod('a')] });
   t.equal(await cluster.nodeOf('a'), 'n1');
   t.match(await cluster.events('Scheduled'), [
     {
@@ -106,13 +82,12 @@ t.test('a pod gets a node, and an event says so', async (t) => {
   t.match(await cluster.condition('a'), { status: 'True' });
   await cluster.client.create(pods, pendingPod('b'));
   t.equal(await cluster.nodeOf('b'), 'n1');
-  await cluster.client.create(pods, pendingPod('other', { spec: { schedulerName: 'mine' } }));
+  await cluster.client.create(pods, pendingPod('other', { schedulerName: 'mine' }));
   t.equal(await cluster.nodeOf('other'), undefined, 'left to its own scheduler');
-  await cluster.stop();
 });
 
 t.test('why a pod has no node is told in its condition and an event', async (t) => {
-  const cluster = await setUp({
+  const cluster = await setUp(t, {
     nodes: [node('n1')],
     pods: [pendingPod('big', { cpu: '3' }), pendingPod('huge', { cpu: '5' })],
   });
@@ -121,116 +96,98 @@ t.test('why a pod has no node is told in its condition and an event', async (t) 
     '0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: 1 No preemption victims found for incoming pod.';
   t.match(await cluster.condition('second'), { status: 'False', reason: 'Unschedulable', message: insufficient });
   t.equal(
-    (await cluster.condition('huge'))?.message,
+    await cluster.why('huge'),
     '0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling.',
   );
   t.match(
     (await cluster.events('FailedScheduling')).map(({ type, message }) => ({ type, message })),
     [{ type: 'Warning' }, { type: 'Warning', message: insufficient }],
   );
-  await cluster.client.delete(pods, { namespace: 'x', name: 'big' }, { gracePeriodSeconds: 0 });
+  await cluster.client.delete(pods, key('big'), { gracePeriodSeconds: 0 });
   t.equal(await cluster.nodeOf('second'), 'n1', 'tried again when a pod leaves');
-  await cluster.stop();
 });
 
 t.test('without any node', async (t) => {
-  const cluster = await setUp({ pods: [pendingPod('a')] });
+  const cluster = await setUp(t, { pods: [pendingPod('a')] });
   t.match(await cluster.condition('a'), {
     reason: 'Unschedulable',
     message: 'no nodes available to schedule pods',
   });
   await cluster.client.create(nodes, node('n1'));
   t.equal(await cluster.nodeOf('a'), 'n1');
-  await cluster.stop();
 });
 
 t.test('filters', async (t) => {
   const taint = { key: 'only', value: 'gpu', effect: 'NoSchedule' };
   const cases: [string, Node, Pod, string][] = [
-    ['cordoned', node('n', { spec: { unschedulable: true } }), pendingPod('p'), '1 node(s) were unschedulable.'],
-    ['tainted', node('n', { spec: { taints: [taint] } }), pendingPod('p'), '1 node(s) had untolerated taint(s).'],
+    ['cordoned', node('n', { unschedulable: true }), pendingPod('p'), '1 node(s) were unschedulable.'],
+    ['tainted', node('n', { taints: [taint] }), pendingPod('p'), '1 node(s) had untolerated taint(s).'],
     [
       'selector',
       node('n'),
-      pendingPod('p', { spec: { nodeSelector: { disk: 'ssd' } } }),
+      pendingPod('p', { nodeSelector: { disk: 'ssd' } }),
       "1 node(s) didn't match Pod's node affinity/selector.",
     ],
     [
       "k3s's role label",
       node('n', { labels: { 'node-role.kubernetes.io/control-plane': '' } }),
-      pendingPod('p', { spec: { nodeSelector: { 'node-role.kubernetes.io/master': 'true' } } }),
+      pendingPod('p', { nodeSelector: { 'node-role.kubernetes.io/master': 'true' } }),
       "1 node(s) didn't match Pod's node affinity/selector (servers have k3s's role labels after: balsactl config set k3s-names=true).",
     ],
     [
       'pod affinity',
       node('n'),
-      pendingPod('p', {
-        spec: {
-          affinity: {
-            podAffinity: {
-              requiredDuringSchedulingIgnoredDuringExecution: [
-                { labelSelector: { matchLabels: { app: 'db' } }, topologyKey: 'kubernetes.io/hostname' },
-              ],
-            },
-          },
-        },
-      }),
+      pendingPod('p', { affinity: near(onNodeOf('db')) }),
       "1 node(s) didn't match pod affinity rules.",
     ],
     [
       'spread over a label that is not there',
       node('n'),
       pendingPod('p', {
-        spec: { topologySpreadConstraints: [{ maxSkew: 1, topologyKey: 'rack', whenUnsatisfiable: 'DoNotSchedule' }] },
+        topologySpreadConstraints: [{ maxSkew: 1, topologyKey: 'rack', whenUnsatisfiable: 'DoNotSchedule' }],
       }),
       "1 node(s) didn't match pod topology spread constraints (missing required label).",
     ],
-    [
-      'claim',
-      node('n'),
-      pendingPod('p', { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'no' } }] } }),
-      'persistentvolumeclaim "no" not found.',
-    ],
+    ['claim', node('n'), claiming('p', 'no'), 'persistentvolumeclaim "no" not found.'],
   ];
   for (const [name, onlyNode, wanting, reason] of cases) {
-    const cluster = await setUp({ nodes: [onlyNode], pods: [wanting] });
+    const cluster = await setUp(t, { nodes: [onlyNode], pods: [wanting] });
     t.equal(
-      (await cluster.condition('p'))?.message,
+      await cluster.why('p'),
       `0/1 nodes are available: ${reason} no new claims to deallocate, preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling.`,
       name,
     );
-    await cluster.stop();
   }
 });
 
 t.test('host ports', async (t) => {
   const withPort = (name: string, hostPort: number, hostIP?: string) =>
-    pendingPod(name, {
-      spec: { containers: [{ name: 'c', ports: [{ containerPort: 80, hostPort, ...(hostIP ? { hostIP } : {}) }] }] },
-    });
-  const cluster = await setUp({ nodes: [node('n')], pods: [withPort('a', 80)] });
+    pendingPod(name, { container: { ports: [{ containerPort: 80, hostPort, hostIP }] } });
+  const cluster = await setUp(t, { nodes: [node('n')], pods: [withPort('a', 80)] });
   for (const next of [withPort('b', 80, '10.0.0.1'), withPort('c', 81, '10.0.0.1'), withPort('d', 81, '10.0.0.2')]) {
     await cluster.client.create(pods, next);
   }
   t.match(
-    (await cluster.condition('b'))?.message,
+    await cluster.why('b'),
     /^0\/1 nodes are available: 1 node\(s\) didn't have free ports for the requested pod ports\./,
   );
   t.equal(await cluster.nodeOf('c'), 'n');
   t.equal(await cluster.nodeOf('d'), 'n');
-  await cluster.stop();
 });
 
 t.test('reasons of several nodes are counted and sorted', async (t) => {
-  const cluster = await setUp({
-    nodes: [node('n1', { spec: { unschedulable: true } }), node('n2', { cpu: '1' }), node('n3', { cpu: '1' })],
+  const cluster = await setUp(t, {
+    nodes: [
+      node('n1', { unschedulable: true }),
+      node('n2', { capacity: { cpu: '1' } }),
+      node('n3', { capacity: { cpu: '1' } }),
+    ],
     pods: [pendingPod('p', { cpu: '2' })],
   });
   t.match(
-    (await cluster.condition('p'))?.message,
+    await cluster.why('p'),
     /^0\/3 nodes are available: 1 node\(s\) were unschedulable, 2 Insufficient cpu\. no new claims to deallocate, preemption: 0\/3 nodes are available: 3 Preemption is not helpful for scheduling\.$/,
   );
-  await cluster.stop();
 });
 
 t.test('pods of one node by name are tried there alone', async (t) => {
@@ -243,156 +200,102 @@ t.test('pods of one node by name are tried there alone', async (t) => {
       },
     },
   });
-  const cluster = await setUp({
-    nodes: [node('n1'), node('n2', { cpu: '1' })],
-    pods: [pendingPod('a', { spec: wanted('n1') })],
+  const cluster = await setUp(t, {
+    nodes: [node('n1'), node('n2', { capacity: { cpu: '1' } })],
+    pods: [pendingPod('a', wanted('n1'))],
   });
   t.equal(await cluster.nodeOf('a'), 'n1');
-  await cluster.client.create(pods, pendingPod('b', { cpu: '2', spec: wanted('n2') }));
+  await cluster.client.create(pods, pendingPod('b', { cpu: '2', ...wanted('n2') }));
   t.match(
-    (await cluster.condition('b'))?.message,
+    await cluster.why('b'),
     /^0\/2 nodes are available: 1 Insufficient cpu, 1 node\(s\) didn't satisfy plugin\(s\) \[NodeAffinity\]\./,
   );
-  await cluster.stop();
 });
 
 t.test('emptier nodes, preferred nodes and nodes away from siblings win', async (t) => {
-  const cluster = await setUp({ nodes: [node('n1'), node('n2'), node('n3', { labels: { disk: 'ssd' } })] });
+  const cluster = await setUp(t, { nodes: [node('n1'), node('n2'), node('n3', { labels: { disk: 'ssd' } })] });
   for (const name of ['a', 'b', 'c']) {
     await cluster.client.create(pods, pendingPod(name, { cpu: '1' }));
     await cluster.settle();
   }
   const used = new Set(await Promise.all(['a', 'b', 'c'].map((name) => cluster.nodeOf(name))));
   t.equal(used.size, 3);
-  const preferred = {
-    affinity: {
-      nodeAffinity: {
-        preferredDuringSchedulingIgnoredDuringExecution: [
-          { weight: 100, preference: { matchExpressions: [{ key: 'disk', operator: 'In', values: ['ssd'] }] } },
-        ],
-      },
-    },
-  };
-  await cluster.client.create(pods, pendingPod('fast', { spec: preferred }));
+  const preference = { matchExpressions: [{ key: 'disk', operator: 'In', values: ['ssd'] }] };
+  const affinity = { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] } };
+  await cluster.client.create(pods, pendingPod('fast', { affinity }));
   t.equal(await cluster.nodeOf('fast'), 'n3');
-  await cluster.stop();
 });
 
 t.test('spread constraints keep the skew', async (t) => {
   const zones = (['a', 'a', 'b'] as const).map((zone, i) => node(`n${i}`, { labels: { zone } }));
-  const cluster = await setUp({ nodes: zones });
-  const spread = {
-    topologySpreadConstraints: [
-      {
-        maxSkew: 1,
-        topologyKey: 'zone',
-        whenUnsatisfiable: 'DoNotSchedule',
-        labelSelector: { matchLabels: { app: 'w' } },
-      },
-    ],
-  };
+  const cluster = await setUp(t, { nodes: zones });
+  const spread = { ...onNodeOf('w'), topologyKey: 'zone', maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' };
   const count = { a: 0, b: 0 };
   for (let i = 0; i < 6; i++) {
-    await cluster.client.create(pods, pendingPod(`p${i}`, { labels: { app: 'w' }, spec: spread }));
+    await cluster.client.create(
+      pods,
+      pendingPod(`p${i}`, { labels: { app: 'w' }, topologySpreadConstraints: [spread] }),
+    );
     const chosen = await cluster.nodeOf(`p${i}`);
     count[chosen === 'n2' ? 'b' : 'a']++;
     t.ok(Math.abs(count.a - count.b) <= 1, `skew after ${i + 1}`);
   }
-  await cluster.stop();
 });
 
 t.test('anti-affinity of the pod and of those that are there', async (t) => {
-  const apart = {
-    affinity: {
-      podAntiAffinity: {
-        requiredDuringSchedulingIgnoredDuringExecution: [
-          { labelSelector: { matchLabels: { app: 'w' } }, topologyKey: 'kubernetes.io/hostname' },
-        ],
-      },
-    },
-  };
-  const cluster = await setUp({ nodes: [node('n1'), node('n2')] });
+  const affinity = apart(onNodeOf('w'));
+  const cluster = await setUp(t, { nodes: [node('n1'), node('n2')] });
   for (const name of ['a', 'b', 'c']) {
-    await cluster.client.create(pods, pendingPod(name, { labels: { app: 'w' }, spec: apart }));
+    await cluster.client.create(pods, pendingPod(name, { labels: { app: 'w' }, affinity }));
     await cluster.settle();
   }
   t.not(await cluster.nodeOf('a'), await cluster.nodeOf('b'));
-  t.match(
-    (await cluster.condition('c'))?.message,
-    /^0\/2 nodes are available: 2 node\(s\) didn't match pod anti-affinity rules\./,
-  );
+  t.match(await cluster.why('c'), /^0\/2 nodes are available: 2 node\(s\) didn't match pod anti-affinity rules\./);
   await cluster.client.create(pods, pendingPod('d', { labels: { app: 'w' } }));
   t.match(
-    (await cluster.condition('d'))?.message,
+    await cluster.why('d'),
     /^0\/2 nodes are available: 2 node\(s\) didn't satisfy existing pods anti-affinity rules\./,
   );
-  await cluster.client.delete(pods, { namespace: 'x', name: 'a' }, { gracePeriodSeconds: 0 });
+  await cluster.client.delete(pods, key('a'), { gracePeriodSeconds: 0 });
   t.ok(await cluster.nodeOf('c'));
-  await cluster.stop();
 });
 
 t.test('affinity of a group that wants to be together', async (t) => {
-  const together = {
-    affinity: {
-      podAffinity: {
-        requiredDuringSchedulingIgnoredDuringExecution: [
-          {
-            labelSelector: { matchLabels: { app: 'w' } },
-            namespaceSelector: { matchLabels: { team: 'a' } },
-            topologyKey: 'kubernetes.io/hostname',
-          },
-        ],
-      },
-    },
-  };
-  const cluster = await setUp({ nodes: [node('n1'), node('n2'), node('n3')] });
+  const affinity = near({ ...onNodeOf('w'), namespaceSelector: { matchLabels: { team: 'a' } } });
+  const cluster = await setUp(t, { nodes: [node('n1'), node('n2'), node('n3')] });
   const used = new Set();
   for (const name of ['a', 'b', 'c']) {
-    await cluster.client.create(pods, pendingPod(name, { labels: { app: 'w' }, spec: together }));
+    await cluster.client.create(pods, pendingPod(name, { labels: { app: 'w' }, affinity }));
     used.add(await cluster.nodeOf(name));
   }
   t.equal(used.size, 1);
-  await cluster.stop();
 });
 
 t.test('an affinity term looks into the namespaces that it lists', async (t) => {
-  const near = (name: string, namespaces: string[]) => {
-    const term = { labelSelector: { matchLabels: { app: 'db' } }, namespaces, topologyKey: 'kubernetes.io/hostname' };
-    return pendingPod(name, {
-      spec: { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } },
-    });
-  };
-  const db = {
-    ...pendingPod('db', { spec: { nodeName: 'n' } }),
-    metadata: { name: 'db', namespace: 'y', labels: { app: 'db' } },
-  };
-  const cluster = await setUp({ nodes: [node('n')], pods: [db, near('own', []), near('other', ['y'])] });
+  const nearDb = (name: string, namespaces: string[]) =>
+    pendingPod(name, { affinity: near({ ...onNodeOf('db'), namespaces }) });
+  const db = pod('db', { nodeName: 'n' }, { namespace: 'y', labels: { app: 'db' } });
+  const cluster = await setUp(t, { nodes: [node('n')], pods: [db, nearDb('own', []), nearDb('other', ['y'])] });
   t.same([await cluster.nodeOf('own'), await cluster.nodeOf('other')], [undefined, 'n']);
-  await cluster.stop();
 });
 
 t.test('gates hold a pod back without an attempt', async (t) => {
-  const cluster = await setUp({
-    nodes: [node('n')],
-    pods: [pendingPod('p', { spec: { schedulingGates: [{ name: 'g' }] } })],
-  });
+  const cluster = await setUp(t, { nodes: [node('n')], pods: [pendingPod('p', { schedulingGates: [{ name: 'g' }] })] });
   t.equal(await cluster.nodeOf('p'), undefined);
   t.equal((await cluster.events('FailedScheduling')).length, 0);
   const opened = [{ op: 'remove', path: '/spec/schedulingGates' }];
-  await cluster.client.patch(pods, { namespace: 'x', name: 'p' }, opened, { type: 'json' });
+  await cluster.client.patch(pods, key('p'), opened, { type: 'json' });
   t.equal(await cluster.nodeOf('p'), 'n');
-  await cluster.stop();
 });
 
 t.test('a pod of higher priority makes the least important leave', async (t) => {
-  const low = (name: string, priority: number) => pendingPod(name, { cpu: '2', spec: { priority, nodeName: 'n' } });
-  const cluster = await setUp({ nodes: [node('n')], pods: [low('l1', 1), low('l2', 2)] });
-  await cluster.client.create(pods, pendingPod('high', { cpu: '2', spec: { priority: 10 } }));
-  await cluster.settle();
-  const high = await cluster.client.get(pods, { namespace: 'x', name: 'high' });
+  const low = (name: string, priority: number) => pendingPod(name, { cpu: '2', priority, nodeName: 'n' });
+  const cluster = await setUp(t, { nodes: [node('n')], pods: [low('l1', 1), low('l2', 2)] });
+  await cluster.client.create(pods, pendingPod('high', { cpu: '2', priority: 10 }));
+  const high = await cluster.get('high');
   t.equal(high.status?.nominatedNodeName, 'n');
-  t.match((await cluster.condition('high'))?.message, /^0\/1 nodes are available: 1 Insufficient cpu\.$/);
-  const victim = await cluster.client.get(pods, { namespace: 'x', name: 'l1' });
+  t.match(await cluster.why('high'), /^0\/1 nodes are available: 1 Insufficient cpu\.$/);
+  const victim = await cluster.get('l1');
   t.type(victim.metadata.deletionTimestamp, 'string');
   t.match(victim.status?.conditions, [
     {
@@ -401,27 +304,24 @@ t.test('a pod of higher priority makes the least important leave', async (t) => 
       message: 'default-scheduler: preempting to accommodate a higher priority pod',
     },
   ]);
-  t.equal((await cluster.client.get(pods, { namespace: 'x', name: 'l2' })).metadata.deletionTimestamp, undefined);
+  t.equal((await cluster.get('l2')).metadata.deletionTimestamp, undefined);
   t.match(await cluster.events('Preempted'), [
     { type: 'Normal', message: `Preempted by pod ${high.metadata.uid} on node n`, involvedObject: { name: 'l1' } },
   ]);
-  await cluster.client.create(pods, pendingPod('thief', { cpu: '1', spec: { priority: 5 } }));
+  await cluster.client.create(pods, pendingPod('thief', { cpu: '1', priority: 5 }));
   const relabelled = { metadata: { annotations: { retry: 'now' } } };
-  await cluster.client.patch(pods, { namespace: 'x', name: 'high' }, relabelled, { type: 'merge' });
-  t.match(
-    (await cluster.condition('high'))?.message,
-    /preemption: not eligible due to a terminating pod on the nominated node\.$/,
-  );
-  await cluster.client.delete(pods, { namespace: 'x', name: 'l1' }, { gracePeriodSeconds: 0 });
+  await cluster.client.patch(pods, key('high'), relabelled, { type: 'merge' });
+  t.match(await cluster.why('high'), /preemption: not eligible due to a terminating pod on the nominated node\.$/);
+  await cluster.client.delete(pods, key('l1'), { gracePeriodSeconds: 0 });
   t.equal(await cluster.nodeOf('high'), 'n');
   t.equal(await cluster.nodeOf('thief'), undefined, 'the room is kept for the one who made it');
-  await cluster.stop();
 });
 
 t.test('preemption spares what a disruption budget protects, and respects Never', async (t) => {
   const low = (name: string, app: string) =>
-    pendingPod(name, { cpu: '4', labels: { app }, spec: { priority: 1, nodeName: name } });
+    pendingPod(name, { cpu: '4', labels: { app }, priority: 1, nodeName: name });
   const cluster = await setUp(
+    t,
     { nodes: [node('kept'), node('free')], pods: [low('kept', 'guarded'), low('free', 'other')] },
     (client) => {
       client.seed(poddisruptionbudgets, {
@@ -431,16 +331,11 @@ t.test('preemption spares what a disruption budget protects, and respects Never'
       });
     },
   );
-  await cluster.client.create(
-    pods,
-    pendingPod('meek', { cpu: '4', spec: { priority: 10, preemptionPolicy: 'Never' } }),
-  );
-  t.match((await cluster.condition('meek'))?.message, /preemption: not eligible due to preemptionPolicy=Never\.$/);
-  await cluster.client.create(pods, pendingPod('high', { cpu: '4', spec: { priority: 10 } }));
-  await cluster.settle();
-  t.equal((await cluster.client.get(pods, { namespace: 'x', name: 'high' })).status?.nominatedNodeName, 'free');
-  t.equal((await cluster.client.get(pods, { namespace: 'x', name: 'kept' })).metadata.deletionTimestamp, undefined);
-  await cluster.stop();
+  await cluster.client.create(pods, pendingPod('meek', { cpu: '4', priority: 10, preemptionPolicy: 'Never' }));
+  t.match(await cluster.why('meek'), /preemption: not eligible due to preemptionPolicy=Never\.$/);
+  await cluster.client.create(pods, pendingPod('high', { cpu: '4', priority: 10 }));
+  t.equal((await cluster.get('high')).status?.nominatedNodeName, 'free');
+  t.equal((await cluster.get('kept')).metadata.deletionTimestamp, undefined);
 });
 
 t.test('preemption looks beyond a hundred nodes for one that keeps the budgets', async (t) => {
@@ -448,39 +343,37 @@ t.test('preemption looks beyond a hundred nodes for one that keeps the budgets',
   // The search starts in the middle, and comes to this node last.
   const free = names[59];
   const placed = names.map((name) =>
-    pendingPod(name, { cpu: '4', labels: name === free ? {} : { app: 'guarded' }, spec: { nodeName: name } }),
+    pendingPod(name, { cpu: '4', labels: name === free ? {} : { app: 'guarded' }, nodeName: name }),
   );
-  const high = pendingPod('high', { cpu: '4', spec: { priority: 1 } });
-  const cluster = await setUp({ nodes: names.map((name) => node(name)), pods: [...placed, high] }, (client) => {
+  const high = pendingPod('high', { cpu: '4', priority: 1 });
+  const cluster = await setUp(t, { nodes: names.map((name) => node(name)), pods: [...placed, high] }, (client) => {
     client.seed(poddisruptionbudgets, {
       metadata: { name: 'b', namespace: 'x' },
       spec: { selector: { matchLabels: { app: 'guarded' } } },
     });
   });
   t.equal((await cluster.client.get(pods, high.metadata)).status?.nominatedNodeName, free);
-  await cluster.stop();
 });
 
 t.test('anti-affinity ends with the node of the other pod, or with the label of its namespace', async (t) => {
   const term = { topologyKey: 'zone', labelSelector: {}, namespaceSelector: { matchLabels: { team: 'a' } } };
-  const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
+  const affinity = apart(term);
   for (const change of [
     (client) => client.delete(nodes, { name: 'n1' }),
     (client) => client.patch(namespaces, { name: 'x' }, { metadata: { labels: null } }, { type: 'merge' }),
   ]) {
-    const cluster = await setUp({
+    const cluster = await setUp(t, {
       nodes: ['n1', 'n2'].map((name) => node(name, { labels: { zone: 'a' } })),
-      pods: [pendingPod('other', { spec: { nodeName: 'n1' } }), pendingPod('p', { spec: { affinity } })],
+      pods: [pendingPod('other', { nodeName: 'n1' }), pendingPod('p', { affinity })],
     });
     t.equal(await cluster.nodeOf('p'), undefined);
     await change(cluster.client);
     t.equal(await cluster.nodeOf('p'), 'n2');
-    await cluster.stop();
   }
 });
 
 t.test('a binding that fails gives the room back and is tried again after its back-off', async (t) => {
-  const cluster = await setUp({ nodes: [node('n')] });
+  const cluster = await setUp(t, { nodes: [node('n')] });
   let failures = 1;
   cluster.client.react((action) => {
     if (action.subresource === 'binding' && failures-- > 0) {
@@ -494,104 +387,53 @@ t.test('a binding that fails gives the room back and is tried again after its ba
   t.equal(await cluster.nodeOf('a'), undefined);
   cluster.clock.advance(1);
   t.equal(await cluster.nodeOf('a'), 'n');
-  await cluster.stop();
 });
 
+const isBound = { annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } };
+
 t.test('volumes', async (t) => {
-  const claiming = (name: string, claimName: string) =>
-    pendingPod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName } }] } });
-  const claim = (name: string, storageClassName: string, volumeName?: string) => ({
-    metadata: {
-      name,
-      namespace: 'x',
-      ...(volumeName === undefined ? {} : { annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } }),
-    },
-    spec: {
-      storageClassName,
-      accessModes: ['ReadWriteOnce'],
-      resources: { requests: { storage: '1Gi' } },
-      ...(volumeName === undefined ? {} : { volumeName }),
-    },
-  });
-  const onNode = (name: string) => ({
-    required: {
-      nodeSelectorTerms: [{ matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [name] }] }],
-    },
-  });
-  const cluster = await setUp({ nodes: [node('n1'), node('n2')] }, (client) => {
-    client.seed(
-      storageclasses,
-      { metadata: { name: 'late' }, provisioner: 'example.com/disk', volumeBindingMode: 'WaitForFirstConsumer' },
-      {
-        metadata: { name: 'local' },
-        provisioner: 'kubernetes.io/no-provisioner',
-        volumeBindingMode: 'WaitForFirstConsumer',
-      },
-    );
+  const cluster = await setUp(t, { nodes: [node('n1'), node('n2')] }, (client) => {
+    const provisioner = 'kubernetes.io/no-provisioner';
+    client.seed(storageclasses, delayedClass('late'), delayedClass('local', { provisioner }));
+    const available = (name: string, fields) => ({
+      ...volume(name, { storageClassName: 'local', ...fields }),
+      status: { phase: 'Available' },
+    });
     client.seed(
       persistentvolumes,
-      {
-        metadata: { name: 'smaller-but-gold' },
-        spec: {
-          capacity: { storage: '1Gi' },
-          accessModes: ['ReadWriteOnce'],
-          storageClassName: 'local',
-          volumeAttributesClassName: 'gold',
-        },
-        status: { phase: 'Available' },
-      },
-      { metadata: { name: 'pv1' }, spec: { capacity: { storage: '1Gi' }, nodeAffinity: onNode('n2') } },
-      {
-        metadata: { name: 'pv2' },
-        spec: {
-          capacity: { storage: '2Gi' },
-          accessModes: ['ReadWriteOnce'],
-          storageClassName: 'local',
-          nodeAffinity: onNode('n1'),
-        },
-        status: { phase: 'Available' },
-      },
+      available('smaller-but-gold', { volumeAttributesClassName: 'gold' }),
+      volume('pv1', { node: 'n2' }),
+      available('pv2', { size: '2Gi', node: 'n1' }),
     );
     client.seed(
       persistentvolumeclaims,
-      claim('bound', '', 'pv1'),
-      claim('now', ''),
-      claim('later', 'late'),
-      claim('disk', 'local'),
+      claim('bound', { storageClassName: '', volumeName: 'pv1' }, { ...inX, ...isBound }),
+      claim('now', { storageClassName: '' }, inX),
+      claim('later', { storageClassName: 'late' }, inX),
+      claim('disk', { storageClassName: 'local' }, inX),
     );
   });
   const { client } = cluster;
   await client.create(pods, claiming('a', 'bound'));
   t.equal(await cluster.nodeOf('a'), 'n2', 'follows its volume');
   await client.create(pods, claiming('b', 'now'));
-  t.match(
-    (await cluster.condition('b'))?.message,
-    /^0\/2 nodes are available: pod has unbound immediate PersistentVolumeClaims\. /,
-  );
+  t.match(await cluster.why('b'), /^0\/2 nodes are available: pod has unbound immediate PersistentVolumeClaims\. /);
   await client.create(pods, claiming('c', 'later'));
   t.equal(await cluster.nodeOf('c'), undefined);
-  const later = await client.get(persistentvolumeclaims, { namespace: 'x', name: 'later' });
+  const later = await client.get(persistentvolumeclaims, key('later'));
   const chosen = later.metadata.annotations?.['volume.kubernetes.io/selected-node'];
   t.match(chosen, /^n[12]$/);
   await client.create(persistentvolumes, { metadata: { name: 'made' }, spec: {} });
-  const bound = {
-    metadata: { annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } },
-    spec: { volumeName: 'made' },
-  };
-  await client.patch(persistentvolumeclaims, { namespace: 'x', name: 'later' }, bound, { type: 'merge' });
+  const bind = (name: string, volumeName: string) =>
+    client.patch(persistentvolumeclaims, key(name), { metadata: isBound, spec: { volumeName } }, { type: 'merge' });
+  await bind('later', 'made');
   t.equal(await cluster.nodeOf('c'), chosen);
   await client.create(pods, claiming('d', 'disk'));
   await cluster.settle();
   const pv2 = await client.get(persistentvolumes, { name: 'pv2' });
   t.match(pv2.spec?.claimRef, { kind: 'PersistentVolumeClaim', namespace: 'x', name: 'disk' });
-  await client.patch(
-    persistentvolumeclaims,
-    { namespace: 'x', name: 'disk' },
-    { ...bound, spec: { volumeName: 'pv2' } },
-    { type: 'merge' },
-  );
+  await bind('disk', 'pv2');
   t.equal(await cluster.nodeOf('d'), 'n1');
-  await cluster.stop();
 });
 
 t.test('minDomains and the node policies decide which domains count for the skew', async (t) => {
@@ -601,55 +443,35 @@ t.test('minDomains and the node policies decide which domains count for the skew
   const fits = async (constraint: object, other: Parameters<typeof node>[1]) => {
     const spread = { maxSkew: 1, topologyKey: 'zone', whenUnsatisfiable: 'DoNotSchedule', ...constraint };
     const topologySpreadConstraints = [{ ...spread, labelSelector: { matchLabels: labels } }];
-    const cluster = await setUp({
+    const cluster = await setUp(t, {
       nodes: [node('a', { labels: { zone: 'a', disk: 'ssd' } }), node('b', other)],
       pods: [
-        pendingPod('first', { labels, spec: { nodeName: 'a' } }),
-        pendingPod('p', { labels, spec: { nodeSelector: { disk: 'ssd' }, topologySpreadConstraints } }),
+        pendingPod('first', { labels, nodeName: 'a' }),
+        pendingPod('p', { labels, nodeSelector: { disk: 'ssd' }, topologySpreadConstraints }),
       ],
     });
-    const chosen = await cluster.nodeOf('p');
-    await cluster.stop();
-    return chosen === 'a';
+    return (await cluster.nodeOf('p')) === 'a';
   };
   const unselected = { labels: { zone: 'b' } };
   t.ok(await fits({}, unselected));
   t.notOk(await fits({ nodeAffinityPolicy: 'Ignore' }, unselected));
   t.notOk(await fits({ minDomains: 2 }, unselected));
-  const tainted = { labels: { zone: 'b', disk: 'ssd' }, spec: { taints } };
+  const tainted = { labels: { zone: 'b', disk: 'ssd' }, taints };
   t.notOk(await fits({}, tainted));
   t.ok(await fits({ nodeTaintsPolicy: 'Honor' }, tainted));
 });
 
 t.test('a new volume needs an allowed topology, room in one piece, and its driver if that says so', async (t) => {
-  const reason = async ({ storageClass = {}, driver = {}, room = {} }) => {
-    const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'c' } }];
-    const metadata = { name: 'c', namespace: 'x' };
-    const cluster = await setUp({ nodes: [node('n')], pods: [pendingPod('p', { spec: { volumes } })] }, (client) => {
-      const named = { metadata: { name: 'disk' } };
-      client.seed(storageclasses, {
-        ...named,
-        provisioner: 'disk',
-        volumeBindingMode: 'WaitForFirstConsumer',
-        ...storageClass,
-      });
-      client.seed(csidrivers, { ...named, spec: { storageCapacity: true, ...driver } });
-      client.seed(csistoragecapacities, {
-        metadata,
-        storageClassName: 'disk',
-        capacity: '9Gi',
-        nodeTopology: {},
-        ...room,
-      });
-      client.seed(persistentvolumeclaims, {
-        metadata,
-        spec: { storageClassName: 'disk', resources: { requests: { storage: '2Gi' } } },
-      });
+  const reason = async ({ storageClass = {}, csiDriver = {}, room = {} }) => {
+    const metadata = key('c');
+    const cluster = await setUp(t, { nodes: [node('n')], pods: [claiming('p', 'c')] }, (client) => {
+      client.seed(storageclasses, delayedClass('disk', storageClass));
+      client.seed(csidrivers, { metadata: { name: driver }, spec: { storageCapacity: true, ...csiDriver } });
+      const capacity = { metadata, storageClassName: 'disk', capacity: '9Gi', nodeTopology: {}, ...room };
+      client.seed(csistoragecapacities, capacity);
+      client.seed(persistentvolumeclaims, claim('c', { storageClassName: 'disk', size: '2Gi' }, inX));
     });
-    const message = (await cluster.condition('p'))?.message;
-    await cluster.client.delete(persistentvolumeclaims, metadata);
-    await cluster.stop();
-    return message;
+    return cluster.why('p');
   };
   const only = (name: string) => ({
     allowedTopologies: [{ matchLabelExpressions: [{ key: 'kubernetes.io/hostname', values: [name] }] }],
@@ -657,52 +479,26 @@ t.test('a new volume needs an allowed topology, room in one piece, and its drive
   t.equal(await reason({ storageClass: only('n') }), undefined);
   t.match(await reason({ storageClass: only('other') }), "didn't find available persistent volumes");
   t.match(await reason({ room: { maximumVolumeSize: '1Gi' } }), 'did not have enough free storage');
-  t.match(await reason({ driver: { preventPodSchedulingIfMissing: true } }), "didn't have the CSI driver");
+  t.match(await reason({ csiDriver: { preventPodSchedulingIfMissing: true } }), "didn't have the CSI driver");
 });
 
 t.test('a volume of a zone keeps its pod there', async (t) => {
   const zone = 'topology.kubernetes.io/zone';
   const placed = [node('a', { labels: { [zone]: 'a' } }), node('b', { labels: { [zone]: 'b' } })];
-  const cluster = await setUp({ nodes: placed }, (client) => {
-    const bound = { 'pv.kubernetes.io/bind-completed': 'yes' };
-    for (const [name, zones] of [
-      ['near', 'b__c'],
-      ['far', 'z'],
-    ] as const) {
+  const cluster = await setUp(t, { nodes: placed }, (client) => {
+    for (const [name, zones] of Object.entries({ near: 'b__c', far: 'z' })) {
       client.seed(persistentvolumes, { metadata: { name, labels: { [zone]: zones } }, spec: {} });
-      client.seed(persistentvolumeclaims, {
-        metadata: { name, namespace: 'x', annotations: bound },
-        spec: { volumeName: name },
-      });
+      client.seed(persistentvolumeclaims, claim(name, { volumeName: name }, { ...inX, ...isBound }));
     }
   });
-  for (const name of ['near', 'far'])
-    await cluster.client.create(
-      pods,
-      pendingPod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: name } }] } }),
-    );
+  for (const name of ['near', 'far']) await cluster.client.create(pods, claiming(name));
   t.equal(await cluster.nodeOf('near'), 'b');
-  t.match(
-    (await cluster.condition('far'))?.message,
-    /^0\/2 nodes are available: 2 node\(s\) had no available volume zone\. /,
-  );
-  await cluster.stop();
+  t.match(await cluster.why('far'), /^0\/2 nodes are available: 2 node\(s\) had no available volume zone\. /);
 });
 
 t.test('volumes of storage drivers: as many as a node takes, where there is room', async (t) => {
-  const driver = 'disk.test';
-  const claim = (name: string, storage: string) => ({
-    metadata: { name, namespace: 'x' },
-    spec: { accessModes: ['ReadWriteOnce'], storageClassName: 'disk', resources: { requests: { storage } } },
-  });
-  const user = (name: string): Pod =>
-    pendingPod(name, { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: name } }] } });
-  const cluster = await setUp({ nodes: [node('n1'), node('n2', { labels: { rack: 'r2' } })] }, (client) => {
-    client.seed(storageclasses, {
-      metadata: { name: 'disk' },
-      provisioner: driver,
-      volumeBindingMode: 'WaitForFirstConsumer',
-    });
+  const cluster = await setUp(t, { nodes: [node('n1'), node('n2', { labels: { rack: 'r2' } })] }, (client) => {
+    client.seed(storageclasses, delayedClass('disk'));
     client.seed(csidrivers, { metadata: { name: driver }, spec: { storageCapacity: true } });
     for (const name of ['n1', 'n2'])
       client.seed(csinodes, {
@@ -715,32 +511,27 @@ t.test('volumes of storage drivers: as many as a node takes, where there is room
       capacity: '10Gi',
       nodeTopology: { matchLabels: { rack: 'r2' } },
     });
-    client.seed(persistentvolumeclaims, claim('fits', '5Gi'), claim('large', '20Gi'), claim('more', '1Gi'));
+    for (const [name, size] of Object.entries({ fits: '5Gi', large: '20Gi', more: '1Gi' }))
+      client.seed(persistentvolumeclaims, claim(name, { storageClassName: 'disk', size }, inX));
   });
   const { client } = cluster;
   const chosenFor = async (name: string): Promise<string | undefined> => {
     await cluster.settle();
-    const { metadata } = await client.get(persistentvolumeclaims, { namespace: 'x', name });
+    const { metadata } = await client.get(persistentvolumeclaims, key(name));
     return metadata.annotations?.['volume.kubernetes.io/selected-node'];
   };
-  await client.create(pods, user('large'));
-  t.match(
-    (await cluster.condition('large'))?.message,
-    /^0\/2 nodes are available: 2 node\(s\) did not have enough free storage\. /,
-  );
-  await client.create(pods, user('fits'));
+  await client.create(pods, claiming('large'));
+  t.match(await cluster.why('large'), /^0\/2 nodes are available: 2 node\(s\) did not have enough free storage\. /);
+  await client.create(pods, claiming('fits'));
   t.equal(await chosenFor('fits'), 'n2', 'the only rack with room');
-  await client.create(pods, user('more'));
-  t.match((await cluster.condition('more'))?.message, /1 node\(s\) exceed max volume count/);
+  await client.create(pods, claiming('more'));
+  t.match(await cluster.why('more'), /1 node\(s\) exceed max volume count/);
 
   const reset = { metadata: { annotations: { 'volume.kubernetes.io/selected-node': null } } };
-  await client.patch(persistentvolumeclaims, { namespace: 'x', name: 'fits' }, reset, { type: 'merge' });
+  await client.patch(persistentvolumeclaims, key('fits'), reset, { type: 'merge' });
   await cluster.settle();
   const failures = (await cluster.events('FailedScheduling')).map(({ message }) => message ?? '');
   t.ok(failures.some((message) => message.endsWith('selectedNode annotation reset for PVC "fits"')));
-  // Whoever still waits for a volume waits no more.
-  for (const name of ['fits', 'more']) await client.delete(persistentvolumeclaims, { namespace: 'x', name });
-  await cluster.stop();
 });
 
 t.test('what happens while TypeScript plug-ins are asked is not missed', async (t) => {
@@ -751,12 +542,11 @@ t.test('what happens while TypeScript plug-ins are asked is not missed', async (
       questions.push({ pod: asked.metadata.name!, answer: () => resolve({ verdicts }) });
     });
   const loadedPlugins = { plugins: [{ name: 'p', schedules: true, schedule }], onChange: () => () => {} };
-  const world = await setUp({ nodes: [node('early')], pods: [pendingPod('gone')], loadedPlugins });
-  t.teardown(world.stop);
+  const world = await setUp(t, { nodes: [node('early')], pods: [pendingPod('gone')], loadedPlugins });
   const next = () => until(() => questions.shift());
 
   const first = await next();
-  await world.client.delete(pods, { namespace: 'x', name: 'gone' }, { gracePeriodSeconds: 0 });
+  await world.client.delete(pods, key('gone'), { gracePeriodSeconds: 0 });
   await world.client.create(pods, pendingPod('a'));
   await world.settle();
   t.equal(questions.length, 0, 'one pod at a time');
@@ -775,7 +565,7 @@ t.test('what happens while TypeScript plug-ins are asked is not missed', async (
 t.test('a machine that the other nodes cannot reach gets no pod until it is back', async (t) => {
   const lost = node('n1');
   const conditions = [{ type: 'HeartbeatLost', status: 'True', reason: 'MachineUnreachable' }];
-  const cluster = await setUp({
+  const cluster = await setUp(t, {
     nodes: [{ ...lost, status: { ...lost.status, conditions } }],
     pods: [pendingPod('a')],
   });
@@ -789,26 +579,24 @@ t.test('a machine that the other nodes cannot reach gets no pod until it is back
   await cluster.settle();
   cluster.clock.advance(10_000);
   t.equal(await cluster.nodeOf('a'), 'n1');
-  await cluster.stop();
 });
 
 t.test('a replacement preempts only once the pod that it replaces is deleted', async (t) => {
-  const old = pendingPod('old', { cpu: '4', spec: { priority: 10, nodeName: 'n1' } });
+  const old = pendingPod('old', { cpu: '4', priority: 10, nodeName: 'n1' });
   old.status = { conditions: [{ type: 'ReplacementRequested', status: 'True', reason: 'NodeDrain' }] };
-  const replacement = pendingPod('new', { cpu: '4', spec: { priority: 10 } });
+  const replacement = pendingPod('new', { cpu: '4', priority: 10 });
   for (const { metadata } of [old, replacement])
     metadata.ownerReferences = [
       { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'web', controller: true },
     ];
-  const cluster = await setUp({
-    nodes: [node('n1', { spec: { unschedulable: true } }), node('n2')],
-    pods: [old, pendingPod('low', { cpu: '4', spec: { nodeName: 'n2' } }), replacement],
+  const cluster = await setUp(t, {
+    nodes: [node('n1', { unschedulable: true }), node('n2')],
+    pods: [old, pendingPod('low', { cpu: '4', nodeName: 'n2' }), replacement],
   });
   t.match(await cluster.condition('new'), { message: /not eligible while the pod that it replaces exists/ });
   t.same(await cluster.events('Preempted'), []);
-  await cluster.client.delete(pods, { namespace: 'x', name: 'old' }, { gracePeriodSeconds: 30 });
+  await cluster.client.delete(pods, key('old'), { gracePeriodSeconds: 30 });
   await cluster.settle();
   cluster.clock.advance(10_000);
   t.match(await cluster.events('Preempted'), [{ involvedObject: { name: 'low' } }]);
-  await cluster.stop();
 });

@@ -1,37 +1,18 @@
 import { hostname } from 'node:os';
 import type { LoadedPlugins } from '../apimachinery/balsa/plugin-hooks.ts';
-import {
-  csidrivers,
-  csinodes,
-  csistoragecapacities,
-  deviceclasses,
-  namespaces,
-  nodes,
-  persistentvolumeclaims,
-  persistentvolumes,
-  poddisruptionbudgets,
-  pods,
-  replicasets,
-  replicationcontrollers,
-  resourceclaims,
-  resourceslices,
-  services,
-  statefulsets,
-  storageclasses,
-  volumeattachments,
-} from '../apimachinery/types/resources.ts';
+import { nodes, pods } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createEventRecorder } from '../client/event-recorder.ts';
 import type { SharedInformers } from '../client/informer.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { watchCluster } from './cluster-watcher.ts';
+import { schedulerName, watchCluster } from './cluster-watcher.ts';
 import { NominatedPods } from './nominated-pods.ts';
 import type { SchedulerPlugin } from './plugin.ts';
 import { defaultPlugins } from './plugins.ts';
 import { PodPlacer } from './schedule-pod.ts';
 import { SchedulerCache } from './scheduler-cache.ts';
-import type { SchedulerListers } from './scheduler-listers.ts';
+import { schedulerListers } from './scheduler-listers.ts';
 import { SchedulingLoop } from './scheduling-loop.ts';
 
 export interface SchedulerOptions {
@@ -39,8 +20,6 @@ export interface SchedulerOptions {
   readonly client: ApiClient;
   readonly informers: SharedInformers;
   readonly logger: Logger;
-  /** Pods that ask for another scheduler are left to it. */
-  readonly schedulerName?: string;
   readonly plugins?: readonly SchedulerPlugin[];
   /** The plugins of `--plugin-dir`. */
   readonly loadedPlugins?: LoadedPlugins | undefined;
@@ -59,27 +38,8 @@ export interface Scheduler {
  * Resolves once the informers it needs have synced and pods are being scheduled. Run one per cluster: the leader's.
  */
 export async function startScheduler(options: SchedulerOptions): Promise<Scheduler> {
-  const { client, informers, schedulerName = 'default-scheduler', plugins = defaultPlugins } = options;
-  const { clock = systemClock, random = Math.random } = options;
-  const { logger } = options;
-  const listers: SchedulerListers = {
-    namespaces: informers.informer(namespaces),
-    services: informers.informer(services),
-    replicationControllers: informers.informer(replicationcontrollers),
-    replicaSets: informers.informer(replicasets),
-    statefulSets: informers.informer(statefulsets),
-    volumes: informers.informer(persistentvolumes),
-    claims: informers.informer(persistentvolumeclaims),
-    storageClasses: informers.informer(storageclasses),
-    volumeAttachments: informers.informer(volumeattachments),
-    csiNodes: informers.informer(csinodes),
-    csiDrivers: informers.informer(csidrivers),
-    storageCapacities: informers.informer(csistoragecapacities),
-    resourceClaims: informers.informer(resourceclaims),
-    resourceSlices: informers.informer(resourceslices),
-    deviceClasses: informers.informer(deviceclasses),
-    disruptionBudgets: informers.informer(poddisruptionbudgets),
-  };
+  const { client, informers, logger, plugins = defaultPlugins, clock = systemClock, random = Math.random } = options;
+  const listers = schedulerListers(informers);
   const nodeInformer = informers.informer(nodes);
   const podInformer = informers.informer(pods);
   const cache = new SchedulerCache();
@@ -105,15 +65,7 @@ export async function startScheduler(options: SchedulerOptions): Promise<Schedul
     random,
   });
   // Before the informers start: they deliver a long list in time slices, but what they already have at once.
-  const unsubscribe = watchCluster({
-    schedulerName,
-    cache,
-    nominated,
-    listers,
-    queue: loop.queue,
-    nodeInformer,
-    podInformer,
-  });
+  const unsubscribe = watchCluster({ cache, nominated, listers, queue: loop.queue, nodeInformer, podInformer });
   await informers.start();
   loop.start();
   return {

@@ -194,13 +194,7 @@ export class SchedulingLoop {
 
   #decided(cycle: Cycle, queued: QueuedPod, node: NodeInfo, start: number): void {
     const { cache, nominated, plugins } = this.#options;
-    const reservations: Reservation[] = [];
-    for (const plugin of plugins) {
-      const reservation = plugin.reserve?.(cycle, node);
-      if (reservation !== undefined) {
-        reservations.push(reservation);
-      }
-    }
+    const reservations = plugins.map((plugin) => plugin.reserve?.(cycle, node)).filter((one) => one !== undefined);
     cache.assume(queued.info, node.name);
     nominated.delete(queued.info.uid, node.name);
     this.#binding++;
@@ -289,9 +283,9 @@ export class SchedulingLoop {
         : `node(s) didn't satisfy plugin(s) [${failure.narrowedBy.join(' ')}]`;
     const message = fitMessage({
       nodeCount: failure.nodeCount,
-      ...(failure.preFilter === undefined ? {} : { preFilter: failure.preFilter }),
+      preFilter: failure.preFilter,
       rejections: failure.rejections.values(),
-      ...(narrowed === undefined ? {} : { others: narrowed }),
+      others: narrowed,
     });
     for (const { filter } of failure.filters) {
       const write = filter.postFilter?.();

@@ -5,7 +5,7 @@ import type { Logger } from '../lib/logger.ts';
 import { guarded } from '../lib/uncaught-errors.ts';
 import { type ClusterEvent, type ClusterEventKind, clusterEventKinds } from './cluster-event.ts';
 import { Heap } from './heap.ts';
-import { incomingPods, pendingPods } from './metrics.ts';
+import { countIncomingPod, setPendingPods } from './metrics.ts';
 import type { SchedulerPlugin } from './plugin.ts';
 import { type PodInfo, podInfoOf } from './pod-info.ts';
 
@@ -24,8 +24,6 @@ interface Entry {
   info: PodInfo;
   attempts: number;
   readonly since: number;
-  /** When it was last put in the active queue: earlier goes first among equal priorities. */
-  queuedAt: number;
   place: QueueName;
   /** Moves made; tells live places in the heaps from those left behind. */
   moves: number;
@@ -68,6 +66,7 @@ export class SchedulingQueue {
   readonly #early = new Heap<HeapItem>(byPriority);
   readonly #backoff = new Heap<HeapItem>((a, b) => a.at < b.at);
   readonly #sizes: Record<QueueName, number> = { active: 0, backoff: 0, unschedulable: 0, gated: 0, inflight: 0 };
+  /** Numbers the entries into the active queue: earlier goes first among equal priorities. */
   #sequence = 0;
   #cancelBackoff: (() => void) | undefined;
   #backoffTimerAt = Number.POSITIVE_INFINITY;
@@ -102,7 +101,6 @@ export class SchedulingQueue {
       info,
       attempts: 0,
       since: now,
-      queuedAt: 0,
       place: 'inflight',
       moves: 0,
       backoffUntil: 0,
@@ -232,7 +230,7 @@ export class SchedulingQueue {
     }
     for (const place of Object.keys(this.#sizes) as QueueName[]) {
       this.#sizes[place] = 0;
-      pendingPods.set(place, 0);
+      setPendingPods(place, 0);
     }
   }
 
@@ -280,8 +278,7 @@ export class SchedulingQueue {
     entry.moves++;
     this.#sizes[place]++;
     if (place === 'active') {
-      entry.queuedAt = this.#sequence++;
-      this.#active.push({ entry, moves: entry.moves, at: entry.queuedAt });
+      this.#active.push({ entry, moves: entry.moves, at: this.#sequence++ });
       this.#wake();
     } else if (place === 'backoff') {
       this.#backoff.push({ entry, moves: entry.moves, at: entry.backoffUntil });
@@ -291,15 +288,15 @@ export class SchedulingQueue {
         this.#wake();
       }
     }
-    pendingPods.set(place, this.#sizes[place]);
+    setPendingPods(place, this.#sizes[place]);
     if (event !== undefined) {
-      incomingPods.add(event, place);
+      countIncomingPod(event, place);
     }
   }
 
   #leave(entry: Entry): void {
     this.#sizes[entry.place]--;
-    pendingPods.set(entry.place, this.#sizes[entry.place]);
+    setPendingPods(entry.place, this.#sizes[entry.place]);
   }
 
   #armBackoff(): void {

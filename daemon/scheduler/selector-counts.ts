@@ -37,11 +37,7 @@ export class SelectorCounts {
 
   /** `withLeaving`: pods that are being deleted count too. */
   of(namespace: string, selector: LabelMatcher, withLeaving: boolean): PodCounts {
-    let tracked = this.#namespaces.get(namespace);
-    if (tracked === undefined) {
-      tracked = new Map();
-      this.#namespaces.set(namespace, tracked);
-    }
+    const tracked = this.#namespaces.getOrInsertComputed(namespace, () => new Map());
     const key = `${withLeaving} ${selector.isNothing ? '\0' : selector.toString()}`;
     let entry = tracked.get(key);
     if (entry === undefined) {

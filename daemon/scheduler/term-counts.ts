@@ -1,20 +1,15 @@
 import { type LabelOf, PodCounts } from './pod-counts.ts';
 import type { AffinityTerm, PodInfo } from './pod-info.ts';
 
-export type TermRole = 'requiredAffinity' | 'requiredAntiAffinity' | 'preferredAffinity' | 'preferredAntiAffinity';
+const roles = ['requiredAffinity', 'requiredAntiAffinity', 'preferredAffinity', 'preferredAntiAffinity'] as const;
+
+export type TermRole = (typeof roles)[number];
 
 /** Placed pods that have one and the same term. */
 export interface TermGroup {
   readonly term: AffinityTerm;
   readonly counts: PodCounts;
 }
-
-const roles: readonly TermRole[] = [
-  'requiredAffinity',
-  'requiredAntiAffinity',
-  'preferredAffinity',
-  'preferredAntiAffinity',
-];
 
 /**
  * The (anti-)affinity terms of the pods that are placed, equal ones together: a new pod is held against each distinct
@@ -52,11 +47,7 @@ export class TermCounts {
     for (const role of roles) {
       const groups = this.#groups[role];
       for (const term of pod[role]) {
-        let group = groups.get(term.key);
-        if (group === undefined) {
-          group = { term, counts: new PodCounts(this.#labelOf) };
-          groups.set(term.key, group);
-        }
+        const group = groups.getOrInsertComputed(term.key, () => ({ term, counts: new PodCounts(this.#labelOf) }));
         group.counts.add(nodeName, by);
         if (group.counts.byNode.size === 0) {
           groups.delete(term.key);

@@ -1,21 +1,13 @@
 import t from 'tap';
-import { pod } from '../apimachinery/testing/objects.ts';
+import { node, pod } from '../apimachinery/testing/objects.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
 import { events, namespaces, nodes, pods, serviceaccounts } from '../apimachinery/types/resources.ts';
 import { createLogger } from '../lib/logger.ts';
 import { startInProcessCluster } from '../node/testing/in-process-cluster.ts';
 
 const namespace = 'x';
-const podWithCpu = (name: string, cpu: string, priority?: number): Pod =>
-  pod(
-    name,
-    {
-      automountServiceAccountToken: false,
-      ...(priority === undefined ? {} : { priority }),
-      containers: [{ name: 'c', image: 'busybox', resources: { requests: { cpu } } }],
-    },
-    { namespace },
-  );
+const podWithCpu = (name: string, cpu: string): Pod =>
+  pod(name, { automountServiceAccountToken: false, requests: { cpu } }, { namespace });
 
 t.test('schedules through the API with the rights of the scheduler alone', async (t) => {
   const complaints: string[] = [];
@@ -45,14 +37,9 @@ t.test('schedules through the API with the rights of the scheduler alone', async
   await admin.create(pods, podWithCpu('first', '1'));
   const waiting = await podWhen('first', (object) => scheduledCondition(object)?.status === 'False');
   t.match(scheduledCondition(waiting), { reason: 'Unschedulable', message: 'no nodes available to schedule pods' });
-  const amounts = { cpu: '2', memory: '4Gi', pods: '10' };
-  const node = await admin.create(nodes, {
-    metadata: { name: 'n', labels: { 'kubernetes.io/hostname': 'n' } },
-    spec: {},
-    status: { allocatable: amounts, capacity: amounts },
-  });
+  const created = await admin.create(nodes, node('n', { capacity: { cpu: '2' } }));
   // Admission taints a new node; the node lifecycle controller, which does not run here, takes that back when it is ready.
-  await admin.update(nodes, { ...node, spec: {} });
+  await admin.update(nodes, { ...created, spec: {} });
   t.equal((await podWhen('first', (object) => Boolean(object.spec.nodeName))).spec.nodeName, 'n');
   await admin.create(pods, podWithCpu('second', '2'));
   const rejected = await podWhen('second', (object) => scheduledCondition(object)?.status === 'False');

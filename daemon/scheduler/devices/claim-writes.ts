@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf, splitKey } from '../../apimachinery/object-key.ts';
 import { claimFinalizer, consumerOf, isReservedFor } from '../../apimachinery/resource-claims.ts';
@@ -45,13 +45,8 @@ export async function reserveClaim(client: ApiClient, pod: Pod, assumed: Assumed
 
 /** Reads the claim, and returns its resourceVersion if it is allocated. */
 export async function allocatedVersion(client: ApiClient, claim: ResourceClaim): Promise<string | undefined> {
-  try {
-    const { metadata, status } = await client.get(resourceclaims, splitKey(keyOf(claim)));
-    return status?.allocation && metadata.resourceVersion;
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
+  const stored = await unlessNotFound(client.get(resourceclaims, splitKey(keyOf(claim))));
+  return stored?.status?.allocation && stored.metadata.resourceVersion;
 }
 
 /** Frees the claim's devices. Fails if the claim has changed since this version. */

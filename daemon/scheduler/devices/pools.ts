@@ -90,10 +90,8 @@ export class Pools {
       .byIndex(byNode, '')
       .filter(({ spec }) => spec.perDeviceNodeSelection === true || reaches(spec, node));
     const keys = new Set([...lister.byIndex(byNode, node.metadata.name ?? ''), ...shared].map(poolKeyOf));
-    return [...keys].sort().map((key) => {
-      const pool = this.#pools.get(key) ?? poolOf(lister.byIndex(byPool, key));
-      this.#pools.set(key, pool);
-      return pool;
-    });
+    return [...keys]
+      .sort()
+      .map((key) => this.#pools.getOrInsertComputed(key, () => poolOf(lister.byIndex(byPool, key))));
   }
 }

@@ -2,11 +2,8 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { deviceclasses, nodes, pods, resourceclaims, resourceslices } from '../../apimachinery/types/resources.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
-import { createLogger } from '../../lib/logger.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
-import { startScheduler } from '../scheduler.ts';
 import { cel, driver, exactly, node, podWithClaims, slice } from '../testing/device-objects.ts';
 import {
   createScenarioNodes,
@@ -15,8 +12,8 @@ import {
   scenarios,
   withoutWording,
 } from '../testing/device-scenarios.ts';
+import { startTestScheduler } from '../testing/test-scheduler.ts';
 
-const logger = createLogger('test', 'silent');
 const namespace = 'x';
 const claim = (name, devices = { requests: [exactly('r')] }, status = {}) => ({
   metadata: { namespace, name },
@@ -26,15 +23,8 @@ const claim = (name, devices = { requests: [exactly('r')] }, status = {}) => ({
 const claimingPod = (name, claims = [name], more = {}) => podWithClaims(namespace, name, claims, more);
 const numbered = (count, prefix) => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
 
-async function schedule(client) {
-  const clock = new ManualClock();
-  const informers = createSharedInformers(client, logger, { clock });
-  const scheduler = await startScheduler({ client, informers, logger, clock, random: () => 0.5 });
-  return { clock, stop: () => scheduler.stop().then(() => informers.stop()) };
-}
-
 /** All pods are there before the scheduler starts, so it decides on them before it sees its own writes. */
-async function cluster({ slices = [], claims = [], waiting = [], react = () => {} }) {
+async function cluster(t, { slices = [], claims = [], waiting = [], react = () => {} }) {
   const client = new FakeClient();
   client.seed(nodes, node('n1'), node('n2'));
   client.seed(deviceclasses, { metadata: { name: 'gpu' }, spec: {} });
@@ -42,9 +32,13 @@ async function cluster({ slices = [], claims = [], waiting = [], react = () => {
   client.seed(resourceclaims, ...claims);
   client.seed(pods, ...waiting);
   client.react(react);
+  const clock = new ManualClock();
+  const { stop } = await startTestScheduler(client, clock);
+  t.teardown(stop);
   const get = (resource, name) => client.settle().then(() => client.get(resource, { namespace, name }));
   return {
-    ...(await schedule(client)),
+    clock,
+    stop,
     client,
     get,
     nodeOf: async (name) => (await get(pods, name)).spec.nodeName,
@@ -59,7 +53,7 @@ t.test('allocates as kube-scheduler does', async (t) => {
   t.same(Object.keys(recorded), Object.keys(scenarios));
   const client = new FakeClient();
   await createScenarioNodes(client);
-  t.teardown((await schedule(client)).stop);
+  t.teardown((await startTestScheduler(client, new ManualClock())).stop);
   for (const name of Object.keys(scenarios)) {
     const outcomes = await runScenario(client, name, () => client.settle());
     t.strictSame(withoutWording(outcomes), withoutWording(recorded[name]), name);
@@ -72,7 +66,7 @@ t.test('a burst of pods gets no device twice, and leaves none that a waiting pod
     fc.property(counts(4), counts(3), async ([first, second], wanted) => {
       const names = numbered(wanted.length, 'p');
       const onNodes = [numbered(first, 'a'), numbered(second, 'b')];
-      const { devicesOf, nodeOf, stop } = await cluster({
+      const { devicesOf, nodeOf, stop } = await cluster(t, {
         slices: [slice('one', onNodes[0]), slice('two', onNodes[1], { nodeName: 'n2' })],
         claims: names.map((name, index) => claim(name, { requests: [exactly('r', { count: wanted[index] })] })),
         waiting: names.map((name) => claimingPod(name)),
@@ -94,12 +88,11 @@ t.test('a burst of pods gets no device twice, and leaves none that a waiting pod
 });
 
 t.test('pods that share a claim go to its node, up to 256 of them', async (t) => {
-  const { client, get, why, stop } = await cluster({
+  const { client, get, why } = await cluster(t, {
     slices: [slice('one', ['a']), slice('two', ['b'], { nodeName: 'n2' })],
     claims: [claim('shared')],
     waiting: numbered(257, 'p').map((name) => claimingPod(name, ['shared'])),
   });
-  t.teardown(stop);
   t.equal((await get(resourceclaims, 'shared')).status.reservedFor.length, 256);
   const [bound, left] = [true, false].map(
     (is) => async () => (await client.list(pods)).items.filter(({ spec }) => 'nodeName' in spec === is),
@@ -110,8 +103,7 @@ t.test('pods that share a claim go to its node, up to 256 of them', async (t) =>
 
 t.test('a pod is tried again for each thing that it waits for', async (t) => {
   const fromTemplate = { resourceClaims: [{ name: 'g', resourceClaimTemplateName: 'template' }] };
-  const { client, get, why, nodeOf, stop } = await cluster({ waiting: [claimingPod('a', [], fromTemplate)] });
-  t.teardown(stop);
+  const { client, get, why, nodeOf } = await cluster(t, { waiting: [claimingPod('a', [], fromTemplate)] });
   t.equal((await get(pods, 'a')).status?.conditions, undefined, 'not tried before its claim is made');
   const status = { resourceClaimStatuses: [{ name: 'g', resourceClaimName: 'a' }] };
   const { metadata } = await client.patch(
@@ -139,7 +131,7 @@ t.test('a pod is tried again for each thing that it waits for', async (t) => {
 });
 
 t.test('the device of a claim that cannot be written goes to the next pod', async (t) => {
-  const { nodeOf, why, stop } = await cluster({
+  const { nodeOf, why } = await cluster(t, {
     slices: [slice('one', ['a'])],
     claims: [claim('a'), claim('b')],
     waiting: [claimingPod('a'), claimingPod('b')],
@@ -148,7 +140,6 @@ t.test('the device of a claim that cannot be written goes to the next pod', asyn
         throw apiError('Forbidden', 'not this one');
     },
   });
-  t.teardown(stop);
   t.equal(await nodeOf('b'), 'n1');
   t.equal(await why('a'), 'not this one');
 });
@@ -160,12 +151,11 @@ t.test('an unused claim that is allocated on the wrong node is allocated again',
       nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: ['gone'] }] }],
     },
   };
-  const { clock, why, nodeOf, devicesOf, stop } = await cluster({
+  const { clock, why, nodeOf, devicesOf } = await cluster(t, {
     slices: [slice('one', ['a'])],
     claims: [claim('a', undefined, { allocation })],
     waiting: [claimingPod('a')],
   });
-  t.teardown(stop);
   t.match(await why('a'), /not available on the node. deallocation of ResourceClaim completed/);
   clock.advance(1000);
   t.equal(await nodeOf('a'), 'n1');
@@ -184,12 +174,11 @@ t.test('a hard or faulty claim harms only its own pod', async (t) => {
     claim('b-faulty', { requests: [exactly('r', { selectors: cel(`device.attributes["${driver}"].missing`) })] }),
     claim('c-large', { requests: [exactly('r', { count: 17 })], constraints: [{ matchAttribute: `${driver}/group` }] }),
   ];
-  const { why, devicesOf, stop } = await cluster({
+  const { why, devicesOf } = await cluster(t, {
     slices: [slice('one', devices), slice('broken', ['twice', 'twice'], { nodeName: 'n2' })],
     claims,
     waiting: claims.map(({ metadata }) => claimingPod(metadata.name)),
   });
-  t.teardown(stop);
   t.match(await why('b-faulty'), /claim x\/b-faulty: selector #0: CEL runtime error: no such key: missing/);
   t.match(await why('a-hard'), /1 pool broken is invalid: duplicate device name twice, 1 timed out trying to allocate/);
   t.same(await devicesOf('c-large'), numbered(32, 'd').slice(15));
@@ -198,7 +187,7 @@ t.test('a hard or faulty claim harms only its own pod', async (t) => {
 t.test("a class's configuration is for its own requests, and binding conditions keep a device back", async (t) => {
   const opaque = { driver, parameters: {} };
   const tolerations = [{ operator: 'Exists' }];
-  const { client, get, stop } = await cluster({
+  const { client, get } = await cluster(t, {
     slices: [
       slice('one', [{ name: 'a', bindingConditions: ['Attached'] }, { name: 'b', bindsToNode: true }, 'c'], {
         allNodes: true,
@@ -207,7 +196,6 @@ t.test("a class's configuration is for its own requests, and binding conditions 
     claims: [claim('a', { requests: [exactly('r'), exactly('s', { deviceClassName: 'tuned', tolerations })] })],
     waiting: [claimingPod('a')],
   });
-  t.teardown(stop);
   await client.create(deviceclasses, { metadata: { name: 'tuned' }, spec: { config: [{ opaque }] } });
   const { devices, nodeSelector } = (await get(resourceclaims, 'a')).status.allocation;
   t.same(devices.config, [{ source: 'FromClass', requests: ['s'], opaque }]);
@@ -220,7 +208,7 @@ t.test('partitions of one card do not take more than it has', async (t) => {
   const part = (name, value) => ({ name, consumesCounters: [{ counterSet: 'card', counters: { memory: { value } } }] });
   const inPool = { nodeName: 'n1', pool: { name: 'pool', generation: 1, resourceSliceCount: 2 } };
   const names = numbered(3, 'p');
-  const { devicesOf, stop } = await cluster({
+  const { devicesOf } = await cluster(t, {
     slices: [
       slice('counters', [], { ...inPool, sharedCounters: [{ name: 'card', counters: { memory: { value: '8Gi' } } }] }),
       slice('devices', [part('half-0', '4Gi'), part('whole', '8Gi'), part('half-1', '4Gi')], inPool),
@@ -228,7 +216,6 @@ t.test('partitions of one card do not take more than it has', async (t) => {
     claims: names.map((name) => claim(name)),
     waiting: names.map((name) => claimingPod(name)),
   });
-  t.teardown(stop);
   t.same(await Promise.all(names.map(devicesOf)), [['half-0'], ['half-1'], []]);
 });
 
@@ -236,23 +223,21 @@ t.test('partitions of one card do not take more than it has', async (t) => {
 t.test('distinctAttribute passes over a device with the same value', async (t) => {
   const devices = [0, 0, 1].map((int, index) => ({ name: `d${index}`, attributes: { numa: { int } } }));
   const constraints = [{ distinctAttribute: `${driver}/numa` }];
-  const { devicesOf, stop } = await cluster({
+  const { devicesOf } = await cluster(t, {
     slices: [slice('one', devices)],
     claims: [claim('a', { requests: [exactly('r'), exactly('s')], constraints })],
     waiting: [claimingPod('a')],
   });
-  t.teardown(stop);
   t.same(await devicesOf('a'), ['d0', 'd2']);
 });
 
 // As the API describes the field, which is alpha in kube-scheduler 1.34 and left such a pod pending there.
 t.test('a capacity request selects a device that has as much', async (t) => {
   const devices = ['8Gi', '80Gi'].map((value, index) => ({ name: `d${index}`, capacity: { memory: { value } } }));
-  const { devicesOf, stop } = await cluster({
+  const { devicesOf } = await cluster(t, {
     slices: [slice('one', devices)],
     claims: [claim('a', { requests: [exactly('r', { capacity: { requests: { memory: '50Gi' } } })] })],
     waiting: [claimingPod('a')],
   });
-  t.teardown(stop);
   t.same(await devicesOf('a'), ['d1']);
 });

@@ -10,18 +10,13 @@ export const imageLocality: SchedulerPlugin = {
   weight: 1,
   interests: [],
   scorerFor({ pod: { pod }, cache }) {
-    const images: string[] = [];
-    for (const { image } of [...(pod.spec.initContainers ?? []), ...pod.spec.containers]) {
-      if (image !== undefined) {
-        images.push(normalizedImageName(image));
-      }
-    }
+    const containers = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
+    const images = containers.flatMap(({ image }) => (image === undefined ? [] : normalizedImageName(image)));
     const shares = images.map((image) => (cache.imageNodes.get(image) ?? 0) / cache.nodes.length);
     if (!shares.some((share) => share > 0)) {
       return undefined;
     }
-    const count = (pod.spec.initContainers?.length ?? 0) + pod.spec.containers.length;
-    const maxThreshold = maxContainerThreshold * count;
+    const maxThreshold = maxContainerThreshold * containers.length;
     return {
       score(node) {
         let sum = 0;

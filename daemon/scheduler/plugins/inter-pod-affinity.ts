@@ -34,11 +34,7 @@ class TopologyCounts {
   }
 
   add(key: string, value: string, by: number): void {
-    let values = this.#counts.get(key);
-    if (values === undefined) {
-      values = new Map();
-      this.#counts.set(key, values);
-    }
+    const values = this.#counts.getOrInsertComputed(key, () => new Map());
     const next = (values.get(value) ?? 0) + by;
     if (next !== 0) {
       values.set(value, next);
@@ -51,11 +47,7 @@ class TopologyCounts {
   }
 
   addAll(key: string, counts: ReadonlyMap<string, number>, factor: number): void {
-    let values = this.#counts.get(key);
-    if (values === undefined) {
-      values = new Map();
-      this.#counts.set(key, values);
-    }
+    const values = this.#counts.getOrInsertComputed(key, () => new Map());
     for (const [value, count] of counts) {
       values.set(value, (values.get(value) ?? 0) + factor * count);
     }

@@ -22,10 +22,10 @@ export const nodeAffinity: SchedulerPlugin = {
     },
   ],
   filterFor({ pod: { pod } }) {
-    const required = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
-    if (required === undefined && Object.keys(pod.spec.nodeSelector ?? {}).length === 0) {
+    if (goesAnywhere(pod)) {
       return undefined;
     }
+    const required = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
     const only = namedNodes(required?.nodeSelectorTerms);
     if (only?.size === 0) {
       return conflict;
@@ -37,7 +37,7 @@ export const nodeAffinity: SchedulerPlugin = {
     };
   },
   scorerFor({ pod: { pod } }) {
-    const preferred = preferredTerms(pod);
+    const preferred = pod.spec.affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
     if (preferred.length === 0) {
       return undefined;
     }
@@ -56,6 +56,14 @@ export const nodeAffinity: SchedulerPlugin = {
   },
 };
 
+/** The pod asks nothing of nodes. */
+export function goesAnywhere({ spec }: Pod): boolean {
+  return (
+    spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution === undefined &&
+    Object.keys(spec.nodeSelector ?? {}).length === 0
+  );
+}
+
 /** The rejection names Balsa's way to a label of k3s's. */
 function mismatchOf({ spec }: Pod): (node: Node) => Rejection {
   const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
@@ -71,10 +79,6 @@ function mismatchOf({ spec }: Pod): (node: Node) => Rejection {
     const advice = wanted.map(([key, value]) => k3sLabelAdvice(metadata.labels, key, value)).find(Boolean);
     return advice === undefined ? mismatch : rejection(`${mismatchText} (${advice})`, true);
   };
-}
-
-function preferredTerms(pod: Pod) {
-  return pod.spec.affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
 }
 
 /**

@@ -1,3 +1,4 @@
+import { equalJson } from '../../apimachinery/json-value.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
 import { type ClusterEvent, nodeOf } from '../cluster-event.ts';
@@ -77,12 +78,7 @@ function nodeMayFit(pod: Pod, event: ClusterEvent): boolean {
     return false;
   }
   // A Node's update can help the pod only if it changes the allocatable resources.
-  return event.kind !== 'NodeUpdate' || !sameAmounts(event.old.status?.allocatable, node.status?.allocatable);
-}
-
-function sameAmounts(a: Readonly<Record<string, string>> = {}, b: Readonly<Record<string, string>> = {}): boolean {
-  const names = Object.keys(a);
-  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
+  return event.kind !== 'NodeUpdate' || !equalJson(event.old.status?.allocatable, node.status?.allocatable);
 }
 
 /** Keeps the nodes that have the resources that the pod requests, and prefers the emptier ones. */

@@ -54,7 +54,7 @@ function exceeds(cycle: Cycle, wanted: ReadonlyMap<string, ReadonlySet<string>>,
         }
       }
     }
-    const more = [...mine].filter((volume) => !there.has(volume)).length;
+    const more = mine.difference(there).size;
     return more > 0 && there.size + more > allocatable.count;
   });
 }

@@ -10,6 +10,7 @@ import type { NodeInfo } from '../node-info.ts';
 import { type Cycle, type NodeFilter, type NodeScorer, rejection, type SchedulerPlugin } from '../plugin.ts';
 import type { PodInfo } from '../pod-info.ts';
 import { isLeaving } from '../selector-counts.ts';
+import { goesAnywhere } from './node-affinity.ts';
 
 const skewed = rejection("node(s) didn't match pod topology spread constraints");
 const noLabel = rejection("node(s) didn't match pod topology spread constraints (missing required label)", true);
@@ -211,14 +212,9 @@ function spreadScorer(cycle: Cycle, nodes: readonly NodeInfo[]): NodeScorer | un
   if (constraints.length === 0) {
     return undefined;
   }
-  const ignored = new Set<NodeInfo>();
-  if (needsAllLabels) {
-    for (const node of nodes) {
-      if (constraints.some(({ topologyKey }) => node.label(topologyKey) === undefined)) {
-        ignored.add(node);
-      }
-    }
-  }
+  const lacksLabel = (node: NodeInfo): boolean =>
+    constraints.some(({ topologyKey }) => node.label(topologyKey) === undefined);
+  const ignored = new Set(needsAllLabels ? nodes.filter(lacksLabel) : []);
   const parts = constraints.map((constraint) => {
     const placed = cache.counts.of(pod.namespace, constraint.selector, false);
     const { byNode } = placed;
@@ -239,9 +235,7 @@ function spreadScorer(cycle: Cycle, nodes: readonly NodeInfo[]): NodeScorer | un
         ? placed.byLabel(constraint.topologyKey)
         : sumByDomain(byNode, (name) => {
             const node = cache.node(name);
-            const complete =
-              !needsAllLabels || constraints.every(({ topologyKey }) => node?.label(topologyKey) !== undefined);
-            return node !== undefined && complete && nodeCounts(pod.pod, node, constraint)
+            return node !== undefined && !(needsAllLabels && lacksLabel(node)) && nodeCounts(pod.pod, node, constraint)
               ? node.label(constraint.topologyKey)
               : undefined;
           });
@@ -291,14 +285,6 @@ function sumByDomain(byNode: ReadonlyMap<string, number>, domainOf: (nodeName: s
     }
   }
   return sums;
-}
-
-/** The pod asks nothing of nodes: what it could not go to is no question. */
-function goesAnywhere({ spec }: Pod): boolean {
-  return (
-    spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution === undefined &&
-    Object.keys(spec.nodeSelector ?? {}).length === 0
-  );
 }
 
 /** Whether the event is of a pod that the constraints of `pod` count. */

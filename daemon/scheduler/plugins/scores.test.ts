@@ -1,14 +1,14 @@
 import t from 'tap';
 import { LabelMatcher } from '../../apimachinery/label-selector.ts';
-import { pod } from '../../apimachinery/testing/objects.ts';
-import type { Node, Pod, PodSpec, Service } from '../../apimachinery/types/core-v1.ts';
+import { node, type PodFields, pod } from '../../apimachinery/testing/objects.ts';
+import type { Node, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { IndexedCache } from '../../client/indexed-cache.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { staticInformer } from '../../client/testing/static-informer.ts';
 import type { Cycle, SchedulerPlugin } from '../plugin.ts';
 import { podInfoOf } from '../pod-info.ts';
 import { SchedulerCache } from '../scheduler-cache.ts';
-import { emptyListers } from '../testing/empty-listers.ts';
+import { schedulerListers } from '../scheduler-listers.ts';
 import { imageLocality } from './image-locality.ts';
 import { interPodAffinity } from './inter-pod-affinity.ts';
 import { nodeAffinity } from './node-affinity.ts';
@@ -19,18 +19,7 @@ import { taintToleration } from './taint-toleration.ts';
 const services = new IndexedCache<Service>();
 services.set('x/web', { metadata: { name: 'web', namespace: 'x' }, spec: { selector: { app: 'web' } } });
 
-function node(
-  name: string,
-  more: { cpu?: string; memory?: string; labels?: Record<string, string> } & Partial<Node> = {},
-): Node {
-  return {
-    metadata: { name, labels: { 'kubernetes.io/hostname': name, ...more.labels } },
-    spec: more.spec ?? {},
-    status: { allocatable: { cpu: more.cpu ?? '4', memory: more.memory ?? '10k', pods: '110' }, ...more.status },
-  };
-}
-
-function scoredPod(name: string, spec: Partial<PodSpec> = {}, labels: Record<string, string> = {}): Pod {
+function scoredPod(name: string, spec: PodFields = {}, labels: Record<string, string> = {}): Pod {
   return pod(name, spec, { namespace: 'x', uid: name, labels });
 }
 
@@ -47,7 +36,7 @@ function ratings(plugin: SchedulerPlugin, wanting: Pod, nodes: readonly Node[], 
     pod: podInfoOf(wanting),
     cache,
     client: new FakeClient(),
-    listers: { ...emptyListers(), services: staticInformer(services) },
+    listers: { ...schedulerListers({ informer: () => staticInformer() }), services: staticInformer(services) },
   };
   const infos = nodes.map(({ metadata }) => cache.node(metadata.name ?? '')!);
   const scorer = plugin.scorerFor?.(cycle, infos);
@@ -59,17 +48,13 @@ function ratings(plugin: SchedulerPlugin, wanting: Pod, nodes: readonly Node[], 
   return [...scores];
 }
 
-const requesting = (cpu: string, memory: string): Partial<PodSpec> => ({
-  containers: [{ name: 'c', resources: { requests: { cpu, memory } } }],
-});
-
 t.test('emptier and evenly used nodes', async (t) => {
-  const nodes = [node('n1', { cpu: '4' }), node('n2', { cpu: '6' })];
-  const wanting = scoredPod('p', requesting('3', '5k'));
+  const nodes = ['4', '6'].map((cpu, index) => node(`n${index + 1}`, { capacity: { cpu, memory: '10k' } }));
+  const wanting = scoredPod('p', { requests: { cpu: '3', memory: '5k' } });
   t.same(ratings(nodeResourcesFit, wanting, nodes), [37, 50]);
   t.same(ratings(nodeResourcesBalancedAllocation, wanting, nodes), [87, 100]);
   t.same(ratings(nodeResourcesBalancedAllocation, scoredPod('p'), nodes), undefined, 'no requests, no balance');
-  const busy = scoredPod('b', { ...requesting('2', '5k'), nodeName: 'n1' });
+  const busy = scoredPod('b', { requests: { cpu: '2', memory: '5k' }, nodeName: 'n1' });
   t.same(ratings(nodeResourcesFit, wanting, nodes, [busy]), [0, 50]);
 });
 
@@ -88,9 +73,7 @@ t.test('preferred node affinity', async (t) => {
 
 t.test('taints that ask to be avoided', async (t) => {
   const tainted = (name: string, count: number) =>
-    node(name, {
-      spec: { taints: Array.from({ length: count }, (_, i) => ({ key: `k${i}`, effect: 'PreferNoSchedule' })) },
-    });
+    node(name, { taints: Array.from({ length: count }, (_, i) => ({ key: `k${i}`, effect: 'PreferNoSchedule' })) });
   const nodes = [tainted('n0', 0), tainted('n1', 1), tainted('n2', 2)];
   t.same(ratings(taintToleration, scoredPod('p'), nodes), [100, 50, 0]);
   t.same(ratings(taintToleration, scoredPod('p', { tolerations: [{ operator: 'Exists' }] }), nodes), [100, 100, 100]);
@@ -98,8 +81,10 @@ t.test('taints that ask to be avoided', async (t) => {
 
 t.test('images', async (t) => {
   const mib = 1024 * 1024;
-  const having = (name: string, sizeBytes: number) =>
-    node(name, { status: { allocatable: {}, images: [{ names: ['example.com/app:latest'], sizeBytes }] } });
+  const having = (name: string, sizeBytes: number) => ({
+    ...node(name),
+    status: { images: [{ names: ['example.com/app:latest'], sizeBytes }] },
+  });
   const wanting = scoredPod('p', { containers: [{ name: 'c', image: 'example.com/app' }] });
   t.same(ratings(imageLocality, wanting, [having('n1', 250 * mib), node('n2')]), [10, 0]);
   t.same(ratings(imageLocality, wanting, [having('n1', 4000 * mib), having('n2', 10 * mib)]), [100, 0]);

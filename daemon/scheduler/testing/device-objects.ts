@@ -1,3 +1,4 @@
+import { node as readyNode } from '../../apimachinery/testing/objects.ts';
 import type { Node, Pod, PodSpec } from '../../apimachinery/types/core-v1.ts';
 import type {
   Device,
@@ -45,14 +46,8 @@ export const slice = (
   },
 });
 
-export const node = (name: string, labels: Record<string, string> = {}): Node => {
-  const amounts = { cpu: '4', memory: '8Gi', pods: '500' };
-  return {
-    metadata: { name, labels: { 'kubernetes.io/hostname': name, ...labels } },
-    spec: {},
-    status: { allocatable: amounts, capacity: amounts },
-  };
-};
+export const node = (name: string, labels: Record<string, string> = {}): Node =>
+  readyNode(name, { labels, capacity: { pods: '500' } });
 
 /** A pod that uses the claims of these names. */
 export const podWithClaims = (namespace: string, name: string, claims: string[], more: Partial<PodSpec> = {}): Pod => ({

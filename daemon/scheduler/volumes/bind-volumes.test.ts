@@ -1,5 +1,6 @@
 import t from 'tap';
 import { pod } from '../../apimachinery/testing/objects.ts';
+import { delayedClass } from '../../apimachinery/testing/storage-objects.ts';
 import {
   events,
   nodes,
@@ -9,14 +10,11 @@ import {
   storageclasses,
 } from '../../apimachinery/types/resources.ts';
 import { bindCompleted, selectedNode } from '../../apimachinery/volume-match.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
-import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
-import { startScheduler } from '../scheduler.ts';
+import { startTestScheduler } from '../testing/test-scheduler.ts';
 
-const logger = createLogger('test', 'silent');
 const claimKey = { namespace: 'x', name: 'data' };
 const nodeNames = ['n1', 'n2', 'n3'];
 
@@ -34,21 +32,17 @@ const volumeOn = (name: string) => ({
 });
 
 /** Starts a scheduler that finds `count` pods of one unbound claim. */
-async function start(count: number, volumes = []) {
+async function start(t, count: number, volumes = []) {
   const clock = new ManualClock();
   const client = new FakeClient({ clock });
   const status = { allocatable: { cpu: '1', memory: '1Gi', pods: '250' } };
   client.seed(nodes, ...nodeNames.map((name) => ({ metadata: { name, labels: { host: name } }, status })));
-  client.seed(storageclasses, {
-    metadata: { name: 'late' },
-    provisioner: 'disk',
-    volumeBindingMode: 'WaitForFirstConsumer',
-  });
+  client.seed(storageclasses, delayedClass('late'));
   client.seed(persistentvolumeclaims, { metadata: claimKey, spec: { storageClassName: 'late' } });
   client.seed(persistentvolumes, ...volumes);
   client.seed(pods, ...Array.from({ length: count }, (_, i) => podWithVolumes(`p${i}`)));
-  const informers = createSharedInformers(client, logger, { clock });
-  const scheduler = await startScheduler({ client, informers, logger, clock, random: () => 0.5 });
+  const { stop } = await startTestScheduler(client, clock);
+  t.teardown(stop);
   await client.settle();
   return {
     client,
@@ -63,20 +57,19 @@ async function start(count: number, volumes = []) {
       await client.settle();
       return (await client.list(pods)).items;
     },
-    stop: () => scheduler.stop().then(() => informers.stop()),
+    stop,
   };
 }
 
 t.test('pods that wait for a provisioner hold up neither other pods nor the stop', async (t) => {
-  const { client, stop } = await start(210);
+  const { client, stop } = await start(t, 210);
   await client.create(pods, podWithVolumes('plain', []));
   await until(async () => Boolean((await client.get(pods, { namespace: 'x', name: 'plain' })).spec.nodeName));
   await t.resolves(stop());
 });
 
 t.test('a pod that waits for a provisioner says so', async (t) => {
-  const { client, podsAfter, selected, stop } = await start(1);
-  t.teardown(stop);
+  const { client, podsAfter, selected } = await start(t, 1);
   const messages = async () => (await client.list(events)).items.map(({ message }) => message);
   await podsAfter(9000);
   t.strictSame(await messages(), []);
@@ -86,28 +79,27 @@ t.test('a pod that waits for a provisioner says so', async (t) => {
 });
 
 t.test('the wait ends after ten minutes, and with its node', async (t) => {
-  const { client, podsAfter, selected, stop } = await start(1);
+  const { client, podsAfter, selected } = await start(t, 1);
   const messageAfter = async (ms: number) => (await podsAfter(ms))[0].status.conditions[0].message;
   t.match(await messageAfter(600_000), 'timed out waiting for PVC "data"');
   await podsAfter(10_000);
   await client.delete(nodes, { name: await selected() });
   t.match(await messageAfter(1000), 'failed to get node');
-  await stop();
 });
 
 t.test('a pod goes to the volume that is reserved for its claim', async (t) => {
   const reserved = volumeOn('n3');
   reserved.spec.claimRef = claimKey;
-  const { bindTo, podsAfter, selected, stop } = await start(1, [volumeOn('n1'), reserved]);
+  const { bindTo, podsAfter, selected } = await start(t, 1, [volumeOn('n1'), reserved]);
   t.equal(await selected(), undefined);
   await bindTo('n3');
   t.match(await podsAfter(0), [{ spec: { nodeName: 'n3' } }]);
-  await stop();
 });
 
 t.test('pods that share a new claim all go to the node of its volume', async (t) => {
   for (const where of ['selected', 'elsewhere', 'existing']) {
-    const { client, bindTo, podsAfter, selected, stop } = await start(
+    const { client, bindTo, podsAfter, selected } = await start(
+      t,
       3,
       where === 'existing' ? nodeNames.map(volumeOn) : [],
     );
@@ -124,12 +116,11 @@ t.test('pods that share a new claim all go to the node of its volume', async (t)
       [home, home, home],
       where,
     );
-    await stop();
   }
 });
 
 t.test('a pod on a deleted Node keeps its ReadWriteOncePod claim until the pod is gone', async (t) => {
-  const { bindTo, client, podsAfter, stop } = await start(0, [{ metadata: { name: 'anywhere' }, spec: {} }]);
+  const { bindTo, client, podsAfter } = await start(t, 0, [{ metadata: { name: 'anywhere' }, spec: {} }]);
   const patch = { spec: { accessModes: ['ReadWriteOncePod'] } };
   await client.patch(persistentvolumeclaims, claimKey, patch, { type: 'merge' });
   await bindTo('anywhere');
@@ -144,5 +135,4 @@ t.test('a pod on a deleted Node keeps its ReadWriteOncePod claim until the pod i
   t.match(second.status?.conditions, [{ message: 'ReadWriteOncePod access mode already in-use' }]);
   await client.delete(pods, { namespace: 'x', name: 'first' }, { gracePeriodSeconds: 0 });
   t.match(await podsAfter(10_000), [{ metadata: { name: 'second' }, spec: { nodeName: /^n\d$/ } }]);
-  await stop();
 });

@@ -8,9 +8,7 @@ import {
   storageclasses,
 } from '../../apimachinery/types/resources.ts';
 import { selectedNode } from '../../apimachinery/volume-match.ts';
-import { createSharedInformers } from '../../client/shared-informers.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
-import { createLogger } from '../../lib/logger.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { freeSpaceAnnotation } from '../../volumes/directories/rules/free-space.ts';
 import { enforceSizeAnnotation } from '../../volumes/directories/rules/size.ts';
@@ -19,9 +17,8 @@ import {
   localPathObject,
   localPathRootAnnotation,
 } from '../../volumes/directories/rules/volume.ts';
-import { startScheduler } from '../scheduler.ts';
+import { startTestScheduler } from '../testing/test-scheduler.ts';
 
-const logger = createLogger('test', 'silent');
 const classes = { plain: {}, firm: { enforceSize: 'true' }, other: { path: '/other/' } };
 
 /** `free`: GiB by the directories of each disk; a number: of the only disk; null: no report. */
@@ -55,9 +52,7 @@ async function start(t, room, volumes = []) {
       ...fields,
     });
   client.seed(persistentvolumes, ...volumes);
-  const informers = createSharedInformers(client, logger, { clock });
-  const scheduler = await startScheduler({ client, informers, logger, clock, random: () => 0.5 });
-  t.teardown(() => scheduler.stop().then(() => informers.stop()));
+  t.teardown((await startTestScheduler(client, clock)).stop);
   let count = 0;
   /** The node of the last pod's claims, or why the pod waits. */
   const outcome = async () => {
@@ -82,10 +77,7 @@ async function start(t, room, volumes = []) {
       const affinity = {
         nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] },
       };
-      await client.create(
-        pods,
-        pod(name, { containers: [{ name: 'c', image: 'app' }], volumes, affinity }, { namespace: 'x' }),
-      );
+      await client.create(pods, pod(name, { volumes, affinity }, { namespace: 'x' }));
       return outcome();
     },
     async report(name: string, free) {

@@ -207,8 +207,7 @@ export class NewLocalVolumes {
     if (replicated.length === 0) return undefined;
 
     const key = replicated.map(({ metadata }) => metadata.name).join();
-    const holders = this.#copyHolders.get(key) ?? this.#findCopyHolders(replicated);
-    this.#copyHolders.set(key, holders);
+    const holders = this.#copyHolders.getOrInsertComputed(key, () => this.#findCopyHolders(replicated));
     if ('reasons' in holders) return holders;
     if (info.node === undefined || whyNodeHoldsNoCopy(info.node) !== undefined) return holdsNoCopy;
     return holders.some(({ name }) => name !== info.name) ? undefined : noSecondNode;
