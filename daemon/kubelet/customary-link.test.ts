@@ -1,14 +1,13 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pino } from 'pino';
 import t, { type Test } from 'tap';
+import { recordingLogger } from '../lib/testing/recording-logger.ts';
 import { kubeletLinkOf, linkKubeletDirectory, unlinkKubeletDirectory } from './customary-link.ts';
 
 function host(t: Test, files: Parameters<Test['testdir']>[0]) {
   const directory = t.testdir(files);
   const link = { path: join(directory, 'kubelet'), target: join(directory, 'balsa/kubelet') };
-  const warnings: string[] = [];
-  const logger = pino({ level: 'warn' }, { write: (line) => void warnings.push(line) });
+  const { logger, lines: warnings } = recordingLogger();
   return { link, warnings, start: () => linkKubeletDirectory(link, logger), clean: () => unlinkKubeletDirectory(link) };
 }
 

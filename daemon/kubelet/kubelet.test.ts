@@ -1,87 +1,34 @@
-import { mkdtempSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
+import { findCondition, isPodReady } from '../apimachinery/conditions.ts';
 import { unitsOf } from '../apimachinery/quantity.ts';
 import type { Pod } from '../apimachinery/types/core-v1.ts';
-import { configmaps, events, leases, nodes, pods } from '../apimachinery/types/resources.ts';
-import { FakeClient } from '../client/testing/fake-client.ts';
-import { createLogger } from '../lib/logger.ts';
-import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
-import { type HollowOptions, HollowRuntime } from './hollow/hollow-runtime.ts';
-import type { Kubelet } from './kubelet.ts';
+import { configmaps, leases, nodes, pods } from '../apimachinery/types/resources.ts';
+import { soon } from '../lib/testing/eventually.ts';
 import type { ContainerRuntime } from './runtime/runtime.ts';
-import { startHollowKubelet } from './testing/hollow-node.ts';
+import { startHollowNode } from './testing/hollow-node.ts';
 
-const root = temporaryDirectory(t);
-const logger = createLogger('test', process.env['BALSA_LOG_LEVEL'] ?? 'error');
+type Node = Awaited<ReturnType<typeof startHollowNode>>;
 
-class Node {
-  readonly client = new FakeClient();
-  readonly runtime: HollowRuntime;
-  readonly dataDir = mkdtempSync(join(root, 'node-'));
-  kubelet: Kubelet | undefined;
+const untilGone = ({ client }: Node, name: string) =>
+  soon(`${name} is gone`, async () => (await client.list(pods)).items.every(({ metadata }) => metadata.name !== name));
 
-  constructor(options: HollowOptions = {}) {
-    this.runtime = new HollowRuntime({ images: ['app:v1', 'app:v2'], ...options });
-  }
-
-  async start(): Promise<void> {
-    this.kubelet = await startHollowKubelet(this.runtime, { client: this.client, dataDir: this.dataDir, logger });
-  }
-
-  async stop(): Promise<void> {
-    await this.kubelet?.stop();
-  }
-
-  create(name: string, spec: Partial<Pod['spec']> = {}, metadata: Pod['metadata'] = {}): Promise<Pod> {
-    return this.client.create(pods, {
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: { name, namespace: 'default', ...metadata },
-      spec: { nodeName: 'n1', restartPolicy: 'Always', containers: [{ name: 'c', image: 'app:v1' }], ...spec },
-    });
-  }
-
-  get(name: string): Promise<Pod> {
-    return this.client.get(pods, { namespace: 'default', name });
-  }
-
-  /** Resolves with the pod once it is as `accept` wants it. */
-  async until(name: string, accept: (pod: Pod) => unknown): Promise<Pod> {
-    const end = Date.now() + 60_000;
-    for (;;) {
-      const pod = await this.get(name);
-      if (accept(pod)) return pod;
-      if (Date.now() > end) throw new Error(`pod stays ${JSON.stringify(pod.status)}`);
-      await delay(10);
-    }
-  }
-
-  async untilGone(name: string): Promise<void> {
-    while (
-      await this.get(name).then(
-        () => true,
-        () => false,
-      )
-    )
-      await delay(10);
-  }
-
-  async reasons(name: string): Promise<string[]> {
-    await this.stop();
-    const list = await this.client.list(events, { namespace: 'default' });
-    return list.items.filter(({ involvedObject }) => involvedObject.name === name).map(({ reason }) => reason ?? '');
-  }
+/** Stops the kubelet, which writes its last events then. */
+async function reasonsOf(node: Node, name: string): Promise<string[]> {
+  await node.stop();
+  return (await node.eventsOf(name)).map(({ reason }) => reason);
 }
 
-const ready = (pod: Pod) => pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
+const starts = ({ runtime }: Node) => runtime.journal.filter((line) => line.startsWith('start'));
+const pending = ({ status }: Pod) => findCondition(status?.conditions, 'PodResizePending');
+const requesting = (cpu: string) => ({
+  containers: [{ name: 'c', image: 'app:v1', resources: { requests: { cpu } } }],
+});
 const only = (pod: Pod) => pod.status?.containerStatuses?.[0];
 
 t.test('registers the node, with labels, conditions and a lease', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t);
   const { metadata, status } = await node.client.get(nodes, { name: 'n1' });
   t.match(metadata.labels, { 'kubernetes.io/os': 'linux', 'beta.kubernetes.io/os': 'linux' });
   t.match(metadata.annotations?.['balsa.io/drbd'], /^true$|drbd module|programs are missing/);
@@ -100,14 +47,11 @@ t.test('registers the node, with labels, conditions and a lease', async (t) => {
 });
 
 t.test('lets pods have what an administrator says the node has', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t);
   const say = async (count: string | null) => {
     const status = { capacity: { 'example.com/dongle': count } };
     await node.client.patch(nodes, { name: 'n1' }, { status }, { type: 'merge', subresource: 'status' });
-    await node.stop();
-    await node.start();
+    await node.restart();
     const { status: now } = await node.client.get(nodes, { name: 'n1' });
     return [now?.capacity?.['example.com/dongle'], now?.allocatable?.['example.com/dongle'], now?.capacity?.['pods']];
   };
@@ -116,34 +60,27 @@ t.test('lets pods have what an administrator says the node has', async (t) => {
 });
 
 t.test('runs a pod, and lets the API forget it once it is taken down', async (t) => {
-  const node = new Node();
-  await node.start();
+  const node = await startHollowNode(t);
   await node.create('web');
-  const pod = await node.until('web', ready);
+  const pod = await node.until('web', isPodReady);
   t.equal(pod.status?.phase, 'Running');
   t.match(pod.status?.podIP, /^10\.200\./);
   t.match(only(pod), { ready: true, started: true, restartCount: 0, containerID: /^hollow:\/\// });
   t.notOk(pod.status?.conditions?.some((one) => one.status === 'True' && one.reason !== undefined));
-  await node.client.delete(pods, { namespace: 'default', name: 'web' }, { gracePeriodSeconds: 3 });
-  await node.untilGone('web');
+  await node.remove('web', 3);
+  await untilGone(node, 'web');
   t.equal(node.runtime.sandboxes.size, 0);
   t.equal(node.runtime.containers.size, 0);
-  t.strictSame(await node.reasons('web'), ['Pulled', 'Created', 'Started', 'Killing']);
+  t.strictSame(await reasonsOf(node, 'web'), ['Pulled', 'Created', 'Started', 'Killing']);
 });
 
 t.test('a container that starts again finds its files as they are now', async (t) => {
-  const node = new Node();
+  const node = await startHollowNode(t);
   const key = { namespace: 'default', name: 'settings' };
   const settings = await node.client.create(configmaps, { metadata: key, data: { mode: 'old' } });
-  await node.start();
-  t.teardown(() => node.stop());
-  await node.create('p', {
-    volumes: [{ name: 'v', configMap: { name: 'settings' } }],
-    containers: [
-      { name: 'c', image: 'app:v1', volumeMounts: [{ name: 'v', mountPath: '/etc/mode', subPath: 'mode' }] },
-    ],
-  });
-  await node.until('p', ready);
+  const volumeMounts = [{ name: 'v', mountPath: '/etc/mode', subPath: 'mode' }];
+  await node.create('p', { volumes: [{ name: 'v', configMap: { name: 'settings' } }] }, { volumeMounts });
+  await node.until('p', isPodReady);
   const mode = (): string[] => {
     const running = [...node.runtime.containers.values()].filter(({ status }) => status.state === 1);
     return running.map(({ config }) => {
@@ -158,22 +95,20 @@ t.test('a container that starts again finds its files as they are now', async (t
   Object.defineProperty(performance, 'now', { value: () => now() + 20_000, configurable: true });
   t.teardown(() => Reflect.deleteProperty(performance, 'now'));
   for (const [id] of node.runtime.containers) node.runtime.exit(id, 1);
-  await node.until('p', (pod) => only(pod)?.restartCount === 1 && ready(pod));
+  await node.until('p', (pod) => only(pod)?.restartCount === 1 && isPodReady(pod));
   t.strictSame(mode(), ['new']);
 });
 
 t.test('a new pod gets a ConfigMap as it is now, although another pod has just read it', async (t) => {
-  const node = new Node();
+  const node = await startHollowNode(t);
   const metadata = { namespace: 'default', name: 'settings' };
   const settings = await node.client.create(configmaps, { metadata, data: { MODE: 'old' } });
-  await node.start();
-  t.teardown(() => node.stop());
   const containers = [{ name: 'c', image: 'app:v1', envFrom: [{ configMapRef: { name: 'settings' } }] }];
   await node.create('first', { containers });
-  await node.until('first', ready);
+  await node.until('first', isPodReady);
   await node.client.update(configmaps, { ...settings, data: { MODE: 'new' } });
   await node.create('second', { containers });
-  await node.until('second', ready);
+  await node.until('second', isPodReady);
   const modes = [...node.runtime.containers.values()].map(({ config }) =>
     String(config.envs.find(({ key }) => key === 'MODE')?.value),
   );
@@ -181,9 +116,7 @@ t.test('a new pod gets a ConfigMap as it is now, although another pod has just r
 });
 
 t.test('init containers run one after the other, sidecars beside the rest', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t);
   await node.create('p', {
     restartPolicy: 'Never',
     initContainers: [
@@ -193,67 +126,55 @@ t.test('init containers run one after the other, sidecars beside the rest', asyn
     ],
   });
   await node.until('p', (pod) => pod.status?.initContainerStatuses?.[0]?.state?.running);
-  t.strictSame(
-    node.runtime.journal.filter((line) => line.startsWith('start')),
-    ['start first 0'],
-  );
-  node.runtime.exit(node.runtime.running('first').id, 0);
+  t.strictSame(starts(node), ['start first 0']);
+  node.exit('first', 0);
   await node.until('p', (pod) => pod.status?.initContainerStatuses?.[2]?.state?.running);
-  node.runtime.exit(node.runtime.running('second').id, 0);
-  await node.until('p', ready);
-  node.runtime.exit(node.runtime.running('c').id, 0);
-  const pod = await node.until('p', ({ status }) => status?.phase === 'Succeeded');
+  node.exit('second', 0);
+  await node.until('p', isPodReady);
+  node.exit('p', 0);
+  const pod = await node.inPhase('p', 'Succeeded');
   t.match(only(pod)?.state?.terminated, { exitCode: 0, reason: 'Completed' });
   t.throws(() => node.runtime.running('side'), /no container side is running/);
 });
 
 t.test('a crash is followed by a restart, the next by a back-off', async (t) => {
-  const node = new Node();
-  await node.start();
+  const node = await startHollowNode(t);
   await node.create('p');
-  await node.until('p', ready);
-  node.runtime.exit(node.runtime.running('c').id, 1);
-  await node.until('p', (pod) => only(pod)?.restartCount === 1 && ready(pod));
-  node.runtime.exit(node.runtime.running('c').id, 2);
+  await node.until('p', isPodReady);
+  node.exit('p', 1);
+  await node.until('p', (pod) => only(pod)?.restartCount === 1 && isPodReady(pod));
+  node.exit('p', 2);
   const pod = await node.until('p', (one) => only(one)?.state?.waiting);
   t.equal(pod.status?.phase, 'Running');
   t.strictSame(only(pod)?.state?.waiting, {
     reason: 'CrashLoopBackOff',
-    message: `back-off 10s restarting failed container=c pod=p_default(${pod.metadata?.uid})`,
+    message: `back-off 10s restarting failed container=p pod=p_default(${pod.metadata?.uid})`,
   });
   t.match(only(pod)?.lastState?.terminated, { exitCode: 2, reason: 'Error' });
-  t.ok((await node.reasons('p')).includes('BackOff'));
+  t.ok((await reasonsOf(node, 'p')).includes('BackOff'));
 });
 
 t.test('a failed init container of a pod that never restarts fails the pod', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t);
   await node.create('p', { restartPolicy: 'Never', initContainers: [{ name: 'init', image: 'app:v1' }] });
   await node.until('p', (pod) => pod.status?.initContainerStatuses?.[0]?.state?.running);
-  node.runtime.exit(node.runtime.running('init').id, 7);
-  const pod = await node.until('p', ({ status }) => status?.phase === 'Failed');
+  node.exit('init', 7);
+  const pod = await node.inPhase('p', 'Failed');
   t.match(pod.status?.initContainerStatuses?.[0]?.state?.terminated, { exitCode: 7 });
-  t.notOk(node.runtime.journal.some((line) => line.startsWith('create c')));
+  t.notOk(node.runtime.journal.some((line) => line.startsWith('create p')));
 });
 
 t.test('what cannot start says why, and starts once it can', async (t) => {
-  const node = new Node({
+  const node = await startHollowNode(t, {
     pull: (image) => {
       if (image === 'gone:v1') throw new Error('no such image');
     },
   });
-  await node.start();
-  t.teardown(() => node.stop());
-  await node.create('config', {
-    containers: [{ name: 'c', image: 'app:v1', envFrom: [{ configMapRef: { name: 'settings' } }] }],
-  });
-  await node.create('never', { containers: [{ name: 'c', image: 'gone:v1', imagePullPolicy: 'Never' }] });
-  await node.create('pull', { containers: [{ name: 'c', image: 'gone:v1' }] });
-  await node.create('name', { containers: [{ name: 'c', image: 'Not An Image' }] });
-  await node.create('root', {
-    containers: [{ name: 'c', image: 'app:v1', securityContext: { runAsNonRoot: true, runAsUser: 0 } }],
-  });
+  await node.create('config', {}, { envFrom: [{ configMapRef: { name: 'settings' } }] });
+  await node.create('never', {}, { image: 'gone:v1', imagePullPolicy: 'Never' });
+  await node.create('pull', {}, { image: 'gone:v1' });
+  await node.create('name', {}, { image: 'Not An Image' });
+  await node.create('root', {}, { securityContext: { runAsNonRoot: true, runAsUser: 0 } });
   const waiting = async (name: string) => {
     const pod = await node.until(name, (one) => (only(one)?.state?.waiting?.message ?? '') !== '');
     return only(pod)?.state?.waiting;
@@ -270,29 +191,22 @@ t.test('what cannot start says why, and starts once it can', async (t) => {
   t.match(await waiting('name'), { reason: 'InvalidImageName', message: /couldn't parse image name "Not An Image"/ });
   t.match(await waiting('root'), { reason: 'CreateContainerConfigError', message: /breaks non-root policy/ });
   await node.client.create(configmaps, {
-    apiVersion: 'v1',
-    kind: 'ConfigMap',
     metadata: { name: 'settings', namespace: 'default' },
     data: { COLOUR: 'green' },
   });
-  await node.until('config', ready);
-  const config = [...node.runtime.containers.values()].find(({ status }) => status.id === node.runtime.running('c').id);
-  t.ok(config?.config.envs.some(({ key, value }) => key === 'COLOUR' && value === 'green'));
+  await node.until('config', isPodReady);
+  t.ok(node.containerOf('config')?.config.envs.some(({ key, value }) => key === 'COLOUR' && value === 'green'));
 });
 
 t.test('a kubelet that comes back finds its pods, starts nothing twice, and takes down what was deleted', async (t) => {
-  const node = new Node();
-  await node.start();
+  const node = await startHollowNode(t);
   await node.create('stays');
   await node.create('goes');
-  await node.until('stays', ready);
-  const before = await node.until('goes', ready);
-  await node.stop();
-  const started = node.runtime.journal.filter((line) => line.startsWith('start')).length;
+  await node.until('stays', isPodReady);
+  const before = await node.until('goes', isPodReady);
+  const started = starts(node).length;
   // Gone from the API without this node's doing.
-  await node.client.delete(pods, { namespace: 'default', name: 'goes' }, { gracePeriodSeconds: 0 });
-  await node.start();
-  t.teardown(() => node.stop());
+  await node.restart(() => node.remove('goes', 0));
   while (node.runtime.sandboxes.size > 1) await delay(10);
   t.equal([...node.runtime.sandboxes.values()][0]?.config.metadata?.name, 'stays');
   t.notOk(
@@ -300,34 +214,26 @@ t.test('a kubelet that comes back finds its pods, starts nothing twice, and take
       Object.values(config.labels).includes(before.metadata?.uid ?? ''),
     ),
   );
-  t.equal(node.runtime.journal.filter((line) => line.startsWith('start')).length, started);
-  t.ok(ready(await node.get('stays')));
+  t.equal(starts(node).length, started);
+  t.ok(isPodReady(await node.get('stays')));
 });
 
 t.test('a lost sandbox is made again, with the next number', async (t) => {
-  const node = new Node();
-  await node.start();
+  const node = await startHollowNode(t);
   await node.create('p');
-  await node.until('p', ready);
+  await node.until('p', isPodReady);
   node.runtime.loseSandbox([...node.runtime.sandboxes.keys()][0] ?? '');
-  await node.until('p', (pod) => only(pod)?.restartCount === 1 && ready(pod));
+  await node.until('p', (pod) => only(pod)?.restartCount === 1 && isPodReady(pod));
   t.match(node.runtime.journal.filter((line) => line.startsWith('run')).at(-1), /_1$/);
-  t.ok((await node.reasons('p')).includes('SandboxChanged'));
+  t.ok((await reasonsOf(node, 'p')).includes('SandboxChanged'));
 });
 
 t.test('another image replaces the container in place', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t, { images: ['app:v1', 'app:v2'] });
   const pod = await node.create('p');
-  await node.until('p', ready);
-  await node.client.patch(
-    pods,
-    { namespace: 'default', name: 'p' },
-    { spec: { containers: [{ name: 'c', image: 'app:v2' }] } },
-    { type: 'strategic' },
-  );
-  const after = await node.until('p', (one) => only(one)?.image === 'app:v2' && ready(one));
+  await node.until('p', isPodReady);
+  await node.patch('p', { spec: { containers: [{ name: 'p', image: 'app:v2' }] } });
+  const after = await node.until('p', (one) => only(one)?.image === 'app:v2' && isPodReady(one));
   t.equal(after.metadata?.uid, pod.metadata?.uid);
   t.equal(node.runtime.sandboxes.size, 1);
 });
@@ -335,58 +241,46 @@ t.test('another image replaces the container in place', async (t) => {
 t.test('liveness failure restarts a container; readiness failure only takes it out', async (t) => {
   let alive = true;
   let able = true;
-  const node = new Node({
+  const node = await startHollowNode(t, {
     exec: (_, [command]) => ({ exitCode: (command === 'alive' ? alive : able) ? 0 : 1 }),
   });
-  await node.start();
-  await node.create('p', {
-    containers: [
-      {
-        name: 'c',
-        image: 'app:v1',
-        livenessProbe: { exec: { command: ['alive'] }, periodSeconds: 0.02, failureThreshold: 2 },
-        readinessProbe: { exec: { command: ['able'] }, periodSeconds: 0.02, failureThreshold: 1 },
-      },
-    ],
-  });
-  await node.until('p', ready);
+  const livenessProbe = { exec: { command: ['alive'] }, periodSeconds: 0.02, failureThreshold: 2 };
+  const readinessProbe = { exec: { command: ['able'] }, periodSeconds: 0.02, failureThreshold: 1 };
+  await node.create('p', {}, { livenessProbe, readinessProbe });
+  await node.until('p', isPodReady);
   able = false;
-  await node.until('p', (pod) => !ready(pod));
+  await node.until('p', (pod) => !isPodReady(pod));
   t.equal(only(await node.get('p'))?.restartCount, 0);
   able = true;
-  await node.until('p', ready);
+  await node.until('p', isPodReady);
   alive = false;
   await node.until('p', (pod) => (only(pod)?.restartCount ?? 0) > 0);
-  t.ok((await node.reasons('p')).includes('Unhealthy'));
+  t.ok((await reasonsOf(node, 'p')).includes('Unhealthy'));
 });
 
 t.test('a deadline that has passed, and a node that is full, fail the pod', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t);
   await node.create('late', { activeDeadlineSeconds: 1 });
-  await node.create('big', { containers: [{ name: 'c', image: 'app:v1', resources: { requests: { cpu: '1000' } } }] });
-  const big = await node.until('big', ({ status }) => status?.phase === 'Failed');
+  await node.create('big', requesting('1000'));
+  const big = await node.inPhase('big', 'Failed');
   t.match(big.status, {
     reason: 'OutOfcpu',
     message: /^Pod was rejected: Node didn't have enough resource: cpu, requested: 1000000/,
   });
   t.equal(big.status?.containerStatuses, undefined);
-  const late = await node.until('late', ({ status }) => status?.phase === 'Failed');
+  const late = await node.inPhase('late', 'Failed');
   t.equal(late.status?.reason, 'DeadlineExceeded');
 });
 
 t.test('refuses a pod that is not for this node, whoever put it there', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t);
   const failed = async (name: string) => {
-    const { status } = await node.until(name, (pod) => pod.status?.phase === 'Failed');
+    const { status } = await node.inPhase(name, 'Failed');
     return [status?.reason, status?.message];
   };
   const containers = [{ name: 'c', image: 'app:v1', ports: [{ containerPort: 80, hostPort: 8080 }] }];
   await node.create('first', { containers });
-  await node.until('first', ready);
+  await node.until('first', isPodReady);
   await node.create('second', { containers });
   t.strictSame(await failed('second'), [
     'NodePorts',
@@ -399,23 +293,22 @@ t.test('refuses a pod that is not for this node, whoever put it there', async (t
   ]);
   await node.client.patch(nodes, { name: 'n1' }, { metadata: { labels: { disk: 'ssd' } } }, { type: 'merge' });
   await node.create('here', { nodeSelector: { disk: 'ssd' } });
-  await node.until('here', ready);
+  await node.until('here', isPodReady);
   const taints = [{ key: 'out', effect: 'NoExecute' }];
   await node.client.patch(nodes, { name: 'n1' }, { spec: { taints } }, { type: 'merge' });
-  await node.kubelet?.stop();
-  await node.start();
+  await node.restart();
   await node.create('repelled');
   t.strictSame(await failed('repelled'), [
     'TaintToleration',
     "Pod was rejected: Predicate TaintToleration failed: node(s) had taints that the pod didn't tolerate",
   ]);
   await node.create('tolerant', { tolerations: [{ key: 'out', operator: 'Exists' }] });
-  await node.until('tolerant', ready);
+  await node.until('tolerant', isPodReady);
   t.equal((await node.get('first')).status?.phase, 'Running', 'what runs already stays');
 });
 
 t.test('a kubelet that ends between creating and starting a container leaves no second one behind', async (t) => {
-  const node = new Node();
+  const node = await startHollowNode(t);
   const { startContainer } = node.runtime;
   const { promise: created, resolve: reached } = Promise.withResolvers<void>();
   // As if the process had been killed here: the call never returns.
@@ -423,61 +316,45 @@ t.test('a kubelet that ends between creating and starting a container leaves no 
     reached();
     return new Promise(() => {});
   };
-  await node.start();
   await node.create('p');
   await created;
-  await node.stop();
-  t.equal(node.runtime.containers.size, 1);
-  node.runtime.startContainer = startContainer;
-  await node.start();
-  t.teardown(() => node.stop());
-  const pod = await node.until('p', ready);
+  await node.restart(async () => {
+    t.equal(node.runtime.containers.size, 1);
+    node.runtime.startContainer = startContainer;
+  });
+  const pod = await node.until('p', isPodReady);
   t.equal(only(pod)?.restartCount, 0);
   t.equal(node.runtime.containers.size, 1);
   t.equal(node.runtime.sandboxes.size, 1);
-  t.strictSame(
-    node.runtime.journal.filter((line) => line.startsWith('start')),
-    ['start c 0'],
-  );
+  t.strictSame(starts(node), ['start p 0']);
 });
 
 t.test('a shorter grace period hurries the end of a pod', async (t) => {
-  const node = new Node();
+  const node = await startHollowNode(t);
   const graces: number[] = [];
   const { stopContainer } = node.runtime;
-  let release = () => {};
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   node.runtime.stopContainer = async (id: string, seconds?: number) => {
     graces.push(seconds ?? 0);
     // The first try waits for a process that takes its time; the second is in a hurry.
-    if (graces.length === 1)
-      await new Promise<void>((resolve) => {
-        release = resolve;
-      });
+    if (graces.length === 1) await released;
     else release();
     await stopContainer.call(node.runtime, id);
   };
-  await node.start();
-  t.teardown(() => node.stop());
   await node.create('p', { terminationGracePeriodSeconds: 600 });
-  await node.until('p', ready);
-  await node.client.delete(pods, { namespace: 'default', name: 'p' }, { gracePeriodSeconds: 600 });
+  await node.until('p', isPodReady);
+  await node.remove('p', 600);
   while (graces.length === 0) await delay(10);
-  await node.client.delete(pods, { namespace: 'default', name: 'p' }, { gracePeriodSeconds: 1 });
-  await node.untilGone('p');
+  await node.remove('p', 1);
+  await untilGone(node, 'p');
   t.strictSame(graces, [600, 2]);
 });
 
 t.test('a resize that the node has no room for waits, and says so', async (t) => {
-  const node = new Node();
-  await node.start();
-  const containers = (cpu: string) => [{ name: 'c', image: 'app:v1', resources: { requests: { cpu } } }];
-  const resize = async (cpu: string) => {
-    const pod = await node.get('p');
-    await node.client.update(pods, { ...pod, spec: { ...pod.spec, containers: containers(cpu) } });
-  };
-  const pending = ({ status }: Pod) => status?.conditions?.find(({ type }) => type === 'PodResizePending');
-  await node.create('p', { containers: containers('10m') });
-  await node.until('p', ({ status }) => status?.phase === 'Running');
+  const node = await startHollowNode(t);
+  const resize = (cpu: string) => node.patch('p', { spec: requesting(cpu) });
+  await node.create('p', requesting('10m'));
+  await node.inPhase('p', 'Running');
   await resize('9000');
   const waiting = await node.until('p', pending);
   t.match(pending(waiting), {
@@ -487,15 +364,13 @@ t.test('a resize that the node has no room for waits, and says so', async (t) =>
   });
   t.same(waiting.status?.containerStatuses?.[0]?.allocatedResources, { cpu: '10m' });
 
-  await node.stop();
-  await node.start();
+  await node.restart();
   await resize('20m');
   const resized = await node.until('p', (pod) => pending(pod) === undefined);
   t.same(resized.status?.containerStatuses?.[0]?.allocatedResources, { cpu: '20m' });
   t.equal(resized.status?.containerStatuses?.[0]?.restartCount, 0);
   await node.stop();
-  const { items } = await node.client.list(events, { namespace: 'default' });
-  const told = items.filter(({ reason }) => reason?.startsWith('Resize'));
+  const told = (await node.eventsOf('p')).filter(({ reason }) => reason?.startsWith('Resize'));
   t.strictSame(
     [...new Set(told.map(({ reason }) => reason))],
     ['ResizeInfeasible', 'ResizeStarted', 'ResizeCompleted'],
@@ -508,23 +383,17 @@ t.test('a resize that the node has no room for waits, and says so', async (t) =>
 });
 
 t.test('a pod that ends while its resize waits keeps the resources it had, and waits no more', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
-  const containers = (cpu: string) => [{ name: 'c', image: 'app:v1', resources: { requests: { cpu } } }];
-  const pending = ({ status }: Pod) => status?.conditions?.find(({ type }) => type === 'PodResizePending');
-  await node.create('p', { restartPolicy: 'Never', containers: containers('10m') }, { finalizers: ['test/keep'] });
-  const running = await node.until('p', ({ status }) => status?.phase === 'Running');
-  await node.client.update(pods, { ...running, spec: { ...running.spec, containers: containers('9000') } });
+  const node = await startHollowNode(t);
+  await node.create('p', { restartPolicy: 'Never', ...requesting('10m') }, {}, { finalizers: ['test/keep'] });
+  await node.inPhase('p', 'Running');
+  await node.patch('p', { spec: requesting('9000') });
   await node.until('p', pending);
   node.runtime.exit([...node.runtime.containers.keys()][0]!, 0);
-  const ended = await node.until('p', ({ status }) => status?.phase === 'Succeeded');
+  const ended = await node.inPhase('p', 'Succeeded');
   t.equal(pending(ended), undefined);
   t.same(only(ended)?.allocatedResources, { cpu: '10m' });
 
-  await node.stop();
-  await node.client.delete(pods, { namespace: 'default', name: 'p' });
-  await node.start();
+  await node.restart(() => node.remove('p'));
   while (node.runtime.sandboxes.size > 0) await delay(10);
   const deleted = await node.get('p');
   t.equal(pending(deleted), undefined);
@@ -532,18 +401,16 @@ t.test('a pod that ends while its resize waits keeps the resources it had, and w
 });
 
 t.test('a resize of a pod as a whole changes its containers without limits of their own', async (t) => {
-  const node = new Node();
-  await node.start();
+  const node = await startHollowNode(t);
   const told: bigint[] = [];
   const runtime: ContainerRuntime = node.runtime;
   runtime.updateContainerResources = async (_id, resources) => {
     told.push(resources.cpuQuota);
   };
   await node.create('p', { resources: { requests: { cpu: '10m' }, limits: { cpu: '100m' } } });
-  await node.until('p', ({ status }) => status?.phase === 'Running');
-  const pod = await node.get('p');
+  await node.inPhase('p', 'Running');
   const resources = { requests: { cpu: '20m' }, limits: { cpu: '200m' } };
-  await node.client.update(pods, { ...pod, spec: { ...pod.spec, resources } });
+  await node.patch('p', { spec: { resources } });
   const resized = await node.until('p', ({ status }) => status?.resources?.requests?.['cpu'] === '20m');
   t.same(resized.status?.allocatedResources, { cpu: '20m' });
   t.same(resized.status?.resources, resources);
@@ -552,18 +419,16 @@ t.test('a resize of a pod as a whole changes its containers without limits of th
 });
 
 t.test('a pod that the cluster cannot do without gets the room of others', async (t) => {
-  const node = new Node();
-  await node.start();
-  t.teardown(() => node.stop());
+  const node = await startHollowNode(t);
   const { status } = await node.client.get(nodes, { name: 'n1' });
   const memory = String(Math.floor(unitsOf(status?.allocatable?.['memory']) * 0.6));
   const containers = [{ name: 'c', image: 'app:v1', resources: { requests: { memory } } }];
   await node.create('web', { containers });
-  await node.until('web', ready);
+  await node.until('web', isPodReady);
   await node.create('late', { containers });
-  t.match((await node.until('late', ({ status }) => status?.phase === 'Failed')).status, { reason: 'OutOfmemory' });
+  t.match((await node.inPhase('late', 'Failed')).status, { reason: 'OutOfmemory' });
   await node.create('critical', { containers, priority: 2_000_000_000 });
-  await node.until('critical', ready);
+  await node.until('critical', isPodReady);
   t.match((await node.get('web')).status, {
     phase: 'Failed',
     reason: 'Preempting',
@@ -572,26 +437,17 @@ t.test('a pod that the cluster cannot do without gets the room of others', async
 });
 
 t.test('a pod that wants to be apart from the users of the host does not run as one of them', async (t) => {
-  const node = new Node();
-  await node.start();
+  const node = await startHollowNode(t);
   await node.create('p', { hostUsers: false });
-  const failure = async () => {
-    const { items } = await node.client.list(events, { namespace: 'default' });
-    return items.find(({ reason }) => reason === 'FailedCreatePodSandBox');
-  };
-  while ((await failure()) === undefined) await delay(10);
   const why = "can't set `spec.hostUsers: false`, runtime does not support user namespaces";
-  t.equal((await failure())?.message, `Failed to create pod sandbox: ${why}`);
-  await node.stop();
+  t.equal(await node.warning('p', 'FailedCreatePodSandBox'), `Failed to create pod sandbox: ${why}`);
 });
 
 t.test('a container waits for the image that a volume of it is, and says so', async (t) => {
-  const node = new Node();
-  await node.start();
+  const node = await startHollowNode(t);
   const containers = [{ name: 'c', image: 'app:v1', volumeMounts: [{ name: 'i', mountPath: '/i' }] }];
   const volumes = [{ name: 'i', image: { reference: 'none:v1', pullPolicy: 'Never' } }];
   await node.create('p', { containers, volumes });
   const pod = await node.until('p', (pod) => only(pod)?.state?.waiting?.reason === 'ErrImageNeverPull');
   t.equal(only(pod)?.state?.waiting?.message, 'Container image "none:v1" is not present with pull policy of Never');
-  await node.stop();
 });

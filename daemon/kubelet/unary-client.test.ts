@@ -1,7 +1,8 @@
-import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
+import { Server, type sendUnaryData } from '@grpc/grpc-js';
 import t from 'tap';
 import { isRuntimeError, type RpcCode } from '../host/runtime-error.ts';
 import { temporaryDirectory } from '../lib/testing/temporary-directory.ts';
+import { listenGrpc } from './testing/grpc-server.ts';
 import { connectUnary } from './unary-client.ts';
 
 const bytes = (value: Buffer) => value;
@@ -18,7 +19,7 @@ t.test('calls over a socket whose server comes and goes', async (t) => {
       else if (`${request}` !== 'hang') done(null, request);
     };
     server.register(echo.path, handle, bytes, bytes, 'unary');
-    await new Promise((resolve) => server.bindAsync(endpoint, ServerCredentials.createInsecure(), resolve));
+    await listenGrpc(server, endpoint);
     t.teardown(() => server.forceShutdown());
   };
   const client = connectUnary(endpoint);

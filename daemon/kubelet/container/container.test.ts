@@ -1,5 +1,6 @@
 import t from 'tap';
 import { Image } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { apiError } from '../../apimachinery/api-error.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod, Service } from '../../apimachinery/types/core-v1.ts';
 import { groupOf } from '../volumes/volume-groups.ts';
@@ -38,22 +39,18 @@ t.test('references in commands and values', async (t) => {
     );
 });
 
+const environmentOf = (fields: Partial<Container>, config: object, services: Service[] = []) =>
+  containerEnvironment({ pod: webPod(), container: { name: 'c', ...fields }, facts, services, config } as never);
+
 t.test('references do not multiply beyond what a program can get', async (t) => {
   const large = 'x'.repeat(2 ** 20);
-  const environmentOf = (fields: Partial<Container>) =>
-    containerEnvironment({
-      pod: webPod(),
-      container: { name: 'c', ...fields },
-      facts,
-      services: [],
-      config: { configMap: async () => ({ data: { large } }) },
-    });
+  const config = { configMap: async () => ({ data: { large } }) };
   const tooLarge = { message: /expand to more than 8 MiB/ };
   const doubling = Array.from({ length: 24 }, () => ({ name: 'A', value: '$(A)$(A)' }));
-  await t.rejects(environmentOf({ env: doubling }), tooLarge);
+  await t.rejects(environmentOf({ env: doubling }, config), tooLarge);
   const envFrom = Array.from({ length: 9 }, (_, index) => ({ prefix: `P${index}`, configMapRef: { name: 'm' } }));
-  await t.rejects(environmentOf({ envFrom }), tooLarge);
-  t.equal((await environmentOf({ envFrom: envFrom.slice(2) })).size, 7);
+  await t.rejects(environmentOf({ envFrom }, config), tooLarge);
+  t.equal((await environmentOf({ envFrom: envFrom.slice(2) }, config)).size, 7);
   t.throws(() => expand('$(A)'.repeat(9), () => large), tooLarge);
   t.throws(() => expandAll(Array(9).fill('$(A)'), () => large), tooLarge);
 });
@@ -79,19 +76,11 @@ t.test('the environment: env beats envFrom, which beats services', async (t) => 
       { name: 'NOT', valueFrom: { configMapKeyRef: { name: 'm', key: 'none', optional: true } } },
     ],
   };
-  const missing = () => Promise.reject(Object.assign(new Error('gone'), { name: 'ApiError' }));
-  const { apiError } = await import('../../apimachinery/api-error.ts');
-  const environment = await containerEnvironment({
-    pod: webPod(),
-    container,
-    facts,
-    services: [service],
-    volumePath: () => undefined,
-    config: {
-      configMap: async () => ({ metadata: {}, data: { x: 'map', y: 'why' } }),
-      secret: () => Promise.reject(apiError('NotFound', 'secret "gone" not found')),
-    },
-  });
+  const config = {
+    configMap: async () => ({ metadata: {}, data: { x: 'map', y: 'why' } }),
+    secret: () => Promise.reject(apiError('NotFound', 'secret "gone" not found')),
+  };
+  const environment = await environmentOf(container, config, [service]);
   t.match(Object.fromEntries(environment), {
     P_x: 'own',
     P_y: 'why',
@@ -102,17 +91,8 @@ t.test('the environment: env beats envFrom, which beats services', async (t) => 
     MY_DB_PORT_53_UDP_ADDR: '10.96.0.7',
   });
   t.notOk(environment.has('NOT'));
-  await t.rejects(
-    containerEnvironment({
-      pod: webPod(),
-      container: { name: 'c', env: [{ name: 'X', valueFrom: { configMapKeyRef: { name: 'm', key: 'k' } } }] },
-      facts,
-      services: [],
-      volumePath: () => undefined,
-      config: { configMap: async () => ({ metadata: {}, data: {} }), secret: missing },
-    }),
-    { message: "couldn't find key k in ConfigMap shop/m" },
-  );
+  const env = [{ name: 'X', valueFrom: { configMapKeyRef: { name: 'm', key: 'k' } } }];
+  await t.rejects(environmentOf({ env }, config), { message: "couldn't find key k in ConfigMap shop/m" });
 });
 
 t.test('the downward API', async (t) => {

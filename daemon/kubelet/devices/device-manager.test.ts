@@ -1,21 +1,20 @@
-import fs, { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import fs, { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { Server, ServerCredentials, type ServerWritableStream } from '@grpc/grpc-js';
-import t from 'tap';
+import { Server } from '@grpc/grpc-js';
+import t, { type Test } from 'tap';
 import {
   ContainerAllocateResponse,
   type DevicePluginServer,
   DevicePluginService,
-  type Empty,
-  type ListAndWatchResponse,
   RegistrationService,
 } from '../../../proto/generated/deviceplugin/v1beta1/api.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import { createLogger } from '../../lib/logger.ts';
 import { until } from '../../lib/testing/eventually.ts';
+import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { connectService } from '../../transport/grpc/service-client.ts';
+import { listenGrpc } from '../testing/grpc-server.ts';
 import { DeviceAssignments } from './device-assignments.ts';
 import { DeviceManager } from './device-manager.ts';
 
@@ -28,74 +27,41 @@ const container = (name: string, count: string): Container => ({
 const podWithContainers = (uid: string, containers: Container[], initContainers: Container[] = []): Pod =>
   pod(uid, { containers, initContainers }, { uid });
 
-/** A plug-in with the devices that it is told to have. */
-class FakePlugin {
-  readonly #server = new Server();
-  readonly #directory: string;
-  #watch: ServerWritableStream<Empty, ListAndWatchResponse> | undefined;
-
-  readonly #wantsOptionalCalls: boolean;
-  /** The devices of each PreStartContainer call. */
-  readonly preStarted: string[] = [];
-
-  constructor(directory: string, wantsOptionalCalls = false) {
-    this.#wantsOptionalCalls = wantsOptionalCalls;
-    this.#directory = directory;
-  }
-
-  async start(devices: Readonly<Record<string, string>>): Promise<void> {
-    const plugin: DevicePluginServer = {
-      getDevicePluginOptions: (_, answer) =>
-        answer(null, {
-          preStartRequired: this.#wantsOptionalCalls,
-          getPreferredAllocationAvailable: this.#wantsOptionalCalls,
-        }),
-      listAndWatch: (call) => {
-        this.#watch = call;
-        this.tell(devices);
-      },
-      getPreferredAllocation: ({ request }, answer) =>
-        answer(null, {
-          containerResponses: request.containerRequests.map(({ availableDeviceIds, allocationSize }) => ({
-            deviceIds: availableDeviceIds.slice(-allocationSize),
-          })),
-        }),
-      allocate: ({ request }, answer) =>
-        answer(null, {
-          containerResponses: request.containerRequests.map(({ devicesIds }) =>
-            ContainerAllocateResponse.fromPartial({ envs: { GPUS: devicesIds.join(',') } }),
-          ),
-        }),
-      preStartContainer: ({ request }, answer) => {
-        this.preStarted.push(request.devicesIds.join());
-        answer(null, {});
-      },
-    };
-    this.#server.addService(DevicePluginService, plugin);
-    await new Promise<void>((resolve, reject) =>
-      this.#server.bindAsync(
-        `unix://${join(this.#directory, 'gpu.sock')}`,
-        ServerCredentials.createInsecure(),
-        (error) => (error === null ? resolve() : reject(error)),
-      ),
-    );
-    using kubelet = connectService(RegistrationService, { target: `unix://${join(this.#directory, 'kubelet.sock')}` });
-    await kubelet.register({ version: 'v1beta1', endpoint: 'gpu.sock', resourceName: resource });
-  }
-
-  tell(devices: Readonly<Record<string, string>>): void {
-    this.#watch?.write({ devices: Object.entries(devices).map(([ID, health]) => ({ ID, health })) });
-  }
-
-  stop(): void {
-    this.#server.forceShutdown();
-  }
+/** Starts and registers a plug-in whose devices have this health. `preStarted` has the devices of each PreStartContainer call. */
+async function startPlugin(t: Test, directory: string, devices: Record<string, string>, wantsOptionalCalls = false) {
+  const preStarted: string[] = [];
+  const server = new Server();
+  const stop = () => server.forceShutdown();
+  t.teardown(stop);
+  server.addService(DevicePluginService, {
+    getDevicePluginOptions: (_, answer) =>
+      answer(null, { preStartRequired: wantsOptionalCalls, getPreferredAllocationAvailable: wantsOptionalCalls }),
+    listAndWatch: (call) => call.write({ devices: Object.entries(devices).map(([ID, health]) => ({ ID, health })) }),
+    getPreferredAllocation: ({ request }, answer) =>
+      answer(null, {
+        containerResponses: request.containerRequests.map(({ availableDeviceIds, allocationSize }) => ({
+          deviceIds: availableDeviceIds.slice(-allocationSize),
+        })),
+      }),
+    allocate: ({ request }, answer) =>
+      answer(null, {
+        containerResponses: request.containerRequests.map(({ devicesIds }) =>
+          ContainerAllocateResponse.fromPartial({ envs: { GPUS: devicesIds.join(',') } }),
+        ),
+      }),
+    preStartContainer: ({ request }, answer) => {
+      preStarted.push(request.devicesIds.join());
+      answer(null, {});
+    },
+  } satisfies DevicePluginServer);
+  await listenGrpc(server, `unix://${directory}/gpu.sock`);
+  using kubelet = connectService(RegistrationService, { target: `unix://${directory}/kubelet.sock` });
+  await kubelet.register({ version: 'v1beta1', endpoint: 'gpu.sock', resourceName: resource });
+  return { preStarted, stop };
 }
 
 t.test('devices are counted, given out once, and remembered', async (t) => {
-  // A socket's path holds 107 bytes.
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-devices-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   let changed = () => {};
   const nextChange = () =>
     new Promise<void>((resolve) => {
@@ -103,9 +69,8 @@ t.test('devices are counted, given out once, and remembered', async (t) => {
     });
   const manager = new DeviceManager({ directory, logger, onChange: () => changed(), graceMs: 50 });
   await manager.start();
-  const plugin = new FakePlugin(directory);
   const listed = nextChange();
-  await plugin.start({ a: 'Healthy', b: 'Healthy', c: 'Unhealthy' });
+  const plugin = await startPlugin(t, directory, { a: 'Healthy', b: 'Healthy', c: 'Unhealthy' });
   await listed;
   t.same(manager.count('all'), { [resource]: '3' });
   t.same(manager.count('healthy'), { [resource]: '2' });
@@ -145,27 +110,20 @@ t.test('devices are counted, given out once, and remembered', async (t) => {
   t.same(after.count('healthy'), { [resource]: '0' });
   const dongle = { name: 'c', resources: { limits: { 'example.com/dongle': '1' } } };
   t.same(await after.allocate(third, dongle), [], "an administrator's resource needs no plug-in");
-  const back = new FakePlugin(directory);
   const listedAgain = nextChange();
-  await back.start({ a: 'Healthy', b: 'Healthy', d: 'Healthy' });
+  await startPlugin(t, directory, { a: 'Healthy', b: 'Healthy', d: 'Healthy' });
   await listedAgain;
   t.equal((await after.allocate(third, one))[0]?.envs['GPUS'], 'a', 'also by the next kubelet');
   t.equal((await after.allocate(podWithContainers('fourth', [one]), one))[0]?.envs['GPUS'], 'd');
-  back.stop();
   after.stop();
 });
 
 t.test('a plug-in gets the optional calls that it asks for', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-devices-'));
+  const directory = temporaryDirectory(t);
   const manager = new DeviceManager({ directory, logger, onChange: () => {} });
-  const plugin = new FakePlugin(directory, true);
-  t.teardown(() => {
-    plugin.stop();
-    manager.stop();
-    rmSync(directory, { recursive: true });
-  });
+  t.teardown(() => manager.stop());
   await manager.start();
-  await plugin.start({ a: 'Healthy', b: 'Healthy', c: 'Healthy', d: 'Unhealthy' });
+  const plugin = await startPlugin(t, directory, { a: 'Healthy', b: 'Healthy', c: 'Healthy', d: 'Unhealthy' }, true);
   await until(() => manager.count('healthy')[resource] === '3');
   const [init, one, two] = ['init', 'one', 'two'].map((name) => container(name, '1'));
   const both = podWithContainers('both', [one, two], [init]);
@@ -181,30 +139,23 @@ t.test('a plug-in gets the optional calls that it asks for', async (t) => {
   await until(() => manager.count('healthy')[resource] === '0');
   await t.rejects(manager.allocate(both, one), /Unavailable/, 'no start without PreStartContainer');
 
-  const other = new FakePlugin(directory);
-  t.teardown(() => other.stop());
   rmSync(join(directory, 'gpu.sock'), { force: true });
-  await other.start({ a: 'Healthy' });
+  await startPlugin(t, directory, { a: 'Healthy' });
   const info = { name: 'example.com/nic', endpoint: 'gpu.sock', versions: ['v1beta1'] };
   await manager.pluginHandler((path) => join(directory, path)).register(info);
   t.ok(await until(() => manager.count('healthy')['example.com/nic'] === '1'), 'through plugins_registry');
 });
 
 t.test('a manager that could not listen tries again', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'balsa-devices-'));
+  const directory = temporaryDirectory(t);
   const socket = join(directory, 'kubelet.sock');
   const manager = new DeviceManager({ directory, logger, onChange: () => {} });
-  const plugin = new FakePlugin(directory);
-  t.teardown(() => {
-    plugin.stop();
-    manager.stop();
-    rmSync(directory, { recursive: true });
-  });
+  t.teardown(() => manager.stop());
   mkdirSync(socket);
   await t.rejects(manager.start(), /EADDRINUSE/);
   rmSync(socket, { recursive: true });
   await until(() => statSync(socket, { throwIfNoEntry: false })?.isSocket());
-  await plugin.start({ a: 'Healthy' });
+  await startPlugin(t, directory, { a: 'Healthy' });
   t.equal(await until(() => manager.count('healthy')[resource] === '1'), true);
 });
 

@@ -43,7 +43,7 @@ t.test("an inspection that hangs holds up neither the pod's status nor its end",
   const node = await startHollowNode(t);
   const { pod } = await node.run('web', { restartPolicy: 'Never' });
   node.runtime.imageConfig = () => new Promise(() => {});
-  node.runtime.exit(node.runtime.running('web').id, 127);
+  node.exit('web', 127);
   await node.until('web', ({ status }) => status.containerStatuses[0].state.terminated);
   await node.client.delete(pods, pod.metadata);
   await until(() => node.runtime.containers.size === 0);

@@ -2,13 +2,12 @@ import { once } from 'node:events';
 import * as fc from 'fast-check';
 import t from 'tap';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
-import { createLogger } from '../../lib/logger.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { BackOff } from '../back-off.ts';
 import type { KubeletEvents } from '../events.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
+import { imageCollector } from '../testing/image-collector.ts';
 import { settingsOf } from '../testing/settings.ts';
-import { ImageGarbageCollector } from './image-garbage-collection.ts';
 import { createImageManager } from './image-manager.ts';
 import { PullRecords } from './pull-records.ts';
 import { matchRank, pullCredentials } from './pull-secrets.ts';
@@ -94,6 +93,9 @@ t.test('a pull secret of the wrong shape is reported', async (t) => {
   }
 });
 
+const none = () => Promise.reject(new Error('none'));
+const noSources = { configMap: none, secret: none };
+
 t.test('pull policies and what is told of them', async (t) => {
   let fails = true;
   const runtime = new HollowRuntime({
@@ -112,10 +114,9 @@ t.test('pull policies and what is told of them', async (t) => {
   };
   const full = 'docker.io/library/short:1';
   runtime.addImage(full);
-  const none = () => Promise.reject(new Error('none'));
   const manager = createImageManager(
     runtime,
-    { configMap: none, secret: none },
+    noSources,
     events,
     new PullRecords(t.testdir(), runtime),
     undefined,
@@ -153,14 +154,8 @@ t.test("a namespace's endless pulls leave the registry, and the images that they
     if (image.startsWith('huge')) await stopped;
     return pull(image);
   };
-  const none = () => Promise.reject(new Error('none'));
   const events = { pod() {}, container() {}, claim() {}, node() {} };
-  const manager = createImageManager(
-    runtime,
-    { configMap: none, secret: none },
-    events,
-    new PullRecords(t.testdir(), runtime),
-  );
+  const manager = createImageManager(runtime, noSources, events, new PullRecords(t.testdir(), runtime));
   const ensure = (namespace: string, image: string) =>
     manager.ensure(
       { metadata: { namespace, name: image, uid: `${namespace}-${image}` }, spec: { containers: [] } },
@@ -194,16 +189,12 @@ t.test('back-off doubles, ends, and starts again after a long quiet', async (t) 
   t.equal(backOff.delay('k'), 10);
 });
 
+const { imageGc: policy } = settingsOf();
+
 t.test('garbage collection takes the image longest unused, and never a pinned or young one', async (t) => {
   const runtime = new HollowRuntime({ images: ['old:v1', 'newer:v1', 'pinned:v1'] });
   const usage = { capacity: 10_000, available: 1400 };
-  const collector = new ImageGarbageCollector({
-    runtime,
-    usage: async () => usage,
-    pinned: ['pinned:v1'],
-    policy: settingsOf().imageGc,
-    logger: createLogger('test', 'silent'),
-  });
+  const collector = imageCollector(runtime, { usage: async () => usage, pinned: ['pinned:v1'], policy });
   await collector.observe(0);
   t.strictSame(await collector.collect(false, 1000), { freed: 0, wanted: 600 }, 'all are young');
   const images = [...runtime.images.values()];
@@ -222,13 +213,8 @@ t.test('garbage collection takes the image longest unused, and never a pinned or
 t.test('images age from when they fill the disk, and go before an eviction is needed', async (t) => {
   const runtime = new HollowRuntime({ images: [] });
   const lists = t.capture(runtime, 'listImages', runtime.listImages);
-  const collector = new ImageGarbageCollector({
-    runtime,
-    usage: async () => ({ capacity: 10_000, available: 4500 - 1000 * runtime.images.size }),
-    pinned: [],
-    policy: settingsOf().imageGc,
-    logger: createLogger('test', 'silent'),
-  });
+  const usage = async () => ({ capacity: 10_000, available: 4500 - 1000 * runtime.images.size });
+  const collector = imageCollector(runtime, { usage, policy });
   await collector.collectIfDiskHasGrown(0);
   await collector.collectIfDiskHasGrown(10_000);
   t.equal(lists().length, 0, 'a disk that does not grow costs no call');
@@ -248,13 +234,7 @@ t.test('garbage collection follows its options, and goes on after an image that 
       id === runtime.images.get('busy:v1')?.id ? Promise.reject(new Error('in use')) : remove(id);
     const usage = async () => ({ capacity: 10_000, available });
     const { imageGc: policy } = settingsOf('--minimum-image-ttl-duration=0s', ...flags);
-    await new ImageGarbageCollector({
-      runtime,
-      usage,
-      pinned: [],
-      policy,
-      logger: createLogger('test', 'silent'),
-    }).collect();
+    await imageCollector(runtime, { usage, policy }).collect();
     return [...runtime.images.keys()];
   };
   const early = ['--image-gc-high-threshold=50', '--image-gc-low-threshold=30'];
@@ -268,15 +248,7 @@ t.test('an image that a pod needs is removed only if that can end the disk short
   const runtime = new HollowRuntime({ images: ['spare:v1', 'a:v1', 'b:v1'] });
   let podImages = ['docker.io/library/a:v1', 'docker.io/library/b:v1'];
   let hasDiskPressure = true;
-  const collector = new ImageGarbageCollector({
-    runtime,
-    usage: async () => ({ capacity: 1_000_000, available: 0 }),
-    pinned: [],
-    podImages: () => podImages,
-    hasDiskPressure: () => hasDiskPressure,
-    policy: settingsOf('--minimum-image-ttl-duration=0s').imageGc,
-    logger: createLogger('test', 'silent'),
-  });
+  const collector = imageCollector(runtime, { podImages: () => podImages, hasDiskPressure: () => hasDiskPressure });
   await collector.collect();
   podImages = [];
   await collector.collect(true);

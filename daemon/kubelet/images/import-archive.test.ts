@@ -5,10 +5,9 @@ import { Readable, Writable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import t from 'tap';
-import { createLogger } from '../../lib/logger.ts';
 import { dockerArchive, ociArchive, tarOf } from '../testing/image-archives.ts';
+import { imageCollector } from '../testing/image-collector.ts';
 import { readArchiveIndex } from './archive-index.ts';
-import { ImageGarbageCollector } from './image-garbage-collection.ts';
 import { copyArchive } from './import-archive.ts';
 import { ImportedImages } from './imported-images.ts';
 import { fullImageName } from './reference.ts';
@@ -126,14 +125,7 @@ t.test('garbage collection leaves imported images, and all while it cannot know 
     removeImage: async (id) => removed.push(id),
   };
   const imported = new ImportedImages({ runtime, store: undefined, file, onImport() {} });
-  const collector = new ImageGarbageCollector({
-    runtime,
-    usage: async () => ({ capacity: 100, available: 0 }),
-    pinned: [],
-    importedIds: () => imported.ids(),
-    policy: { highThreshold: 85, lowThreshold: 80, minimumAgeMs: 0 },
-    logger: createLogger('test', 'silent'),
-  });
+  const collector = imageCollector(runtime, { importedIds: () => imported.ids() });
   writeFileSync(file, '{');
   await t.rejects(collector.collect(true), /cannot read .*imported-images.json/);
   writeFileSync(

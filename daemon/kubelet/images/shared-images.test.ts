@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { Image } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { createLogger } from '../../lib/logger.ts';
-import { ImageGarbageCollector } from './image-garbage-collection.ts';
+import { imageCollector } from '../testing/image-collector.ts';
 import { sparingUsersImages } from './shared-images.ts';
 
 t.test('garbage collection removes only the images that the kubelet has brought', async (t) => {
@@ -31,12 +30,6 @@ t.test('garbage collection removes only the images that the kubelet has brought'
   for (const id of ['pulled', 'pulled', 'tagged', 'updated', 'alias'])
     await sparingUsersImages(cri, file).pullImage(`r.example/${id}:1`, undefined, undefined);
   names.set('r.example/kept:1', 'tagged');
-  await new ImageGarbageCollector({
-    runtime: sparingUsersImages(cri, file),
-    usage: async () => ({ capacity: 100, available: 0 }),
-    pinned: [],
-    logger: createLogger('test', 'silent'),
-    policy: { highThreshold: 85, lowThreshold: 80, minimumAgeMs: 0 },
-  }).collect(true);
+  await imageCollector(sparingUsersImages(cri, file)).collect(true);
   t.same(removed, ['pulled']);
 });

@@ -12,14 +12,7 @@ import { ThresholdTracker } from './eviction-thresholds.ts';
 
 const MI = 1024 * 1024;
 const podWithMemory = (name: string, request?: string, priority = 0): Pod =>
-  pod(
-    name,
-    {
-      priority,
-      containers: [{ name: 'c', ...(request === undefined ? {} : { resources: { requests: { memory: request } } }) }],
-    },
-    { uid: name },
-  );
+  pod(name, { priority, ...(request && { requests: { memory: request } }) }, { uid: name });
 
 t.test('those over their requests go first, then the less important, then the greediest', async (t) => {
   const pods = [

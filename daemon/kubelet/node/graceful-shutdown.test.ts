@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import t from 'tap';
-import { nodes, pods } from '../../apimachinery/types/resources.ts';
+import { findCondition } from '../../apimachinery/conditions.ts';
+import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ShutdownWatch } from '../../lib/systemd/logind.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { hollowHost } from '../hollow/hollow-host.ts';
@@ -42,7 +43,7 @@ t.test('a shutdown stops ordinary pods, then critical ones, and admits none', as
     await held;
     runtime.exit(id, 143);
   };
-  await node.client.delete(pods, { namespace: 'default', name: 'deleted' }, { gracePeriodSeconds: 900 });
+  await node.remove('deleted', 900);
   await eventually('the deleted pod is told', () => graces.has('deleted'));
   const [watch] = watches as [ShutdownWatch];
   t.ok(watch.delayMs >= 300_000);
@@ -62,12 +63,9 @@ t.test('a shutdown stops ordinary pods, then critical ones, and admits none', as
   const tens = Object.keys(specs).map((name) => Math.ceil((graces.get(name) ?? 0) / 10) * 10);
   t.same(tens, [100, 200, 200, 50]);
   for (const name of ['critical', 'slow', 'quick']) {
-    const { status } = await node.client.get(pods, { namespace: 'default', name });
+    const { status } = await node.get(name);
     t.match(status, { phase: 'Failed', reason: 'Terminated', message: /imminent node shutdown/ }, name);
-    t.match(
-      status?.conditions?.find(({ type }) => type === 'DisruptionTarget'),
-      { reason: 'TerminationByKubelet' },
-    );
+    t.match(findCondition(status?.conditions, 'DisruptionTarget'), { reason: 'TerminationByKubelet' });
   }
 
   watch.ready();

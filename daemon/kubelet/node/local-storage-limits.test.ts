@@ -1,8 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { pod } from '../../apimachinery/testing/objects.ts';
-import type { Pod } from '../../apimachinery/types/core-v1.ts';
+import { type PodFields, pod } from '../../apimachinery/testing/objects.ts';
 import { exceededStorageLimit } from './local-storage-limits.ts';
 import { PodStorage } from './pod-storage.ts';
 
@@ -14,34 +13,20 @@ t.test('a pod may keep no more on disk than it says', async (t) => {
   const volume = join(paths.root, 'pods/u/volumes/kubernetes.io~empty-dir/work/deep');
   mkdirSync(volume, { recursive: true });
   writeFileSync(join(volume, 'file'), Buffer.alloc(300 * 1024, 1));
-  const none = new Map<string, number>();
-  const podWithEmptyDir = (sizeLimit: string | undefined, ...containers: Pod['spec']['containers']): Pod =>
-    pod(
-      'p',
-      { containers, volumes: [{ name: 'work', emptyDir: sizeLimit === undefined ? {} : { sizeLimit } }] },
-      { namespace: 'n', uid: 'u' },
-    );
-  t.equal(await exceededStorageLimit(podWithEmptyDir('1Mi', { name: 'c' }), paths, none), undefined);
-  t.equal(
-    (await exceededStorageLimit(podWithEmptyDir('200Ki', { name: 'c' }), paths, none))?.message,
-    'Usage of EmptyDir volume "work" exceeds the limit "200Ki". ',
-  );
-  const layers = new Map([['c', 150 * 1024]]);
-  t.equal(
-    (await exceededStorageLimit(podWithEmptyDir(undefined, { name: 'c', ...limits('100Ki') }), paths, layers))?.message,
-    'Container c exceeded its local ephemeral storage limit "100Ki". ',
-  );
-  t.equal(
-    (await exceededStorageLimit(podWithEmptyDir(undefined, { name: 'c', ...limits('400Ki') }), paths, layers))?.message,
-    'Pod ephemeral local storage usage exceeds the total limit of containers 400Ki. ',
-  );
-  t.equal(
-    await exceededStorageLimit(podWithEmptyDir(undefined, { name: 'c', ...limits('1Mi') }), paths, layers),
-    undefined,
-  );
-  const withSidecar = podWithEmptyDir(undefined, { name: 'c', ...limits('400Ki') });
-  withSidecar.spec.initContainers = [{ name: 's', restartPolicy: 'Always', ...limits('1Mi') }];
-  t.equal(await exceededStorageLimit(withSidecar, paths, layers), undefined, "a sidecar's limit counts");
+  const exceeded = async (emptyDir: object, fields: PodFields = {}, layers = new Map()) => {
+    const user = pod('p', { volumes: [{ name: 'work', emptyDir }], ...fields }, { namespace: 'n', uid: 'u' });
+    return (await exceededStorageLimit(user, paths, layers))?.message;
+  };
+  t.equal(await exceeded({ sizeLimit: '1Mi' }), undefined);
+  t.equal(await exceeded({ sizeLimit: '200Ki' }), 'Usage of EmptyDir volume "work" exceeds the limit "200Ki". ');
+
+  const withLayer = (limit: string, initContainers = []) =>
+    exceeded({}, { containers: [{ name: 'c', ...limits(limit) }], initContainers }, new Map([['c', 150 * 1024]]));
+  t.equal(await withLayer('100Ki'), 'Container c exceeded its local ephemeral storage limit "100Ki". ');
+  t.equal(await withLayer('400Ki'), 'Pod ephemeral local storage usage exceeds the total limit of containers 400Ki. ');
+  t.equal(await withLayer('1Mi'), undefined);
+  const sidecar = { name: 's', restartPolicy: 'Always', ...limits('1Mi') };
+  t.equal(await withLayer('400Ki', [sidecar]), undefined, "a sidecar's limit counts");
 });
 
 t.test('what cannot be measured is an error, not empty', async (t) => {

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { findCondition } from '../../apimachinery/conditions.ts';
 import { previousPodCidrsAnnotation } from '../../apimachinery/node-addresses.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
@@ -20,10 +21,7 @@ t.test('a deleted Node asks for its range again, and its pods move only if it ge
   await node.restart();
   const { metadata, status } = await node.client.get(nodes, key);
   t.equal(metadata.annotations?.[previousPodCidrsAnnotation], '10.1.0.0/24');
-  t.match(
-    status?.conditions?.find(({ type }) => type === 'Ready'),
-    { status: 'False', message: /no pod CIDR yet/ },
-  );
+  t.match(findCondition(status?.conditions, 'Ready'), { status: 'False', message: /no pod CIDR yet/ });
   await node.create('new');
   t.match(await node.warning('new', 'NetworkNotReady'), 'set up for 10.1.0.0/24');
   t.equal(node.containerOf('web'), web);

@@ -52,148 +52,71 @@ const noProbeResults: ProbeResults = {
   startup: () => 'unknown',
 };
 
-const cases: { title: string; pod: Pod; has: PodRuntime; want: object; results?: Partial<ProbeResults> }[] = [
-  {
-    title: 'a new pod',
-    pod: twoContainerPod({}),
-    has: runtime([]),
-    want: { sandbox: 0, kill: 'pod', init: [], start: ['a', 'b'] },
-  },
-  {
-    title: 'a new pod with init containers',
-    pod: twoContainerPod(init),
-    has: runtime([]),
-    want: { sandbox: 0, init: ['i'], start: [] },
-  },
-  {
-    title: 'all runs',
-    pod: twoContainerPod({}),
-    has: runtime(s, has('a', 'running'), has('b', 'running')),
-    want: { sandbox: 'kept', kill: [], start: [] },
-  },
-  {
-    title: 'one ended, restarted',
-    pod: twoContainerPod({}),
-    has: runtime(s, has('a', 0), has('b', 'running')),
-    want: { start: ['a'], kill: [] },
-  },
-  {
-    title: 'one ended well, OnFailure',
-    pod: twoContainerPod({ restartPolicy: 'OnFailure' }),
-    has: runtime(s, has('a', 0), has('b', 'running')),
-    want: { start: [], kill: [] },
-  },
-  {
-    title: 'one ended badly, OnFailure',
-    pod: twoContainerPod({ restartPolicy: 'OnFailure' }),
-    has: runtime(s, has('a', 1), has('b', 'running')),
-    want: { start: ['a'] },
-  },
-  {
-    title: 'one ended, Never',
-    pod: twoContainerPod({ restartPolicy: 'Never' }),
-    has: runtime(s, has('a', 1), has('b', 'running')),
-    want: { start: [], kill: [] },
-  },
-  {
-    title: 'all ended, Never',
-    pod: twoContainerPod({ restartPolicy: 'Never' }),
-    has: runtime(s, has('a', 1), has('b', 0)),
-    want: { start: [], kill: 'pod', sandbox: 'kept' },
-  },
-  {
-    title: 'the sandbox is lost',
-    pod: twoContainerPod({}),
-    has: runtime([sandbox(3, false)], has('a', 255, 's3')),
-    want: { sandbox: 4, kill: 'pod', start: ['a', 'b'] },
-  },
-  {
-    title: 'the sandbox is lost, Never',
-    pod: twoContainerPod({ restartPolicy: 'Never' }),
-    has: runtime([sandbox(0, false)], has('a', 255)),
-    want: { sandbox: 'kept', kill: 'pod', start: [] },
-  },
-  {
-    title: 'the sandbox is lost after success, OnFailure',
-    pod: twoContainerPod({ restartPolicy: 'OnFailure' }),
-    has: runtime([sandbox(0, false)], has('a', 0), has('b', 255)),
-    want: { sandbox: 1, start: ['b'] },
-  },
-  {
-    title: 'two ready sandboxes',
-    pod: twoContainerPod({}),
-    has: runtime([sandbox(1), sandbox(0)]),
-    want: { sandbox: 2, kill: 'pod' },
-  },
-  {
-    title: 'another image',
-    pod: twoContainerPod({}),
-    has: runtime(s, has('a', 'running', 's0', 'app:v0'), has('b', 'running')),
-    want: { kill: ['a ContainerDefinitionChanged'], start: ['a'] },
-  },
-  {
-    title: 'liveness',
-    pod: twoContainerPod({}),
-    has: runtime(s, has('a', 'running'), has('b', 'running')),
-    results: { liveness: (id) => (id === 'b-id' ? 'failure' : 'success') },
-    want: { kill: ['b LivenessProbe'], start: ['b'] },
-  },
-  {
-    title: 'liveness, Never',
-    pod: twoContainerPod({ restartPolicy: 'Never' }),
-    has: runtime(s, has('a', 'running'), has('b', 'running')),
-    results: { liveness: (id) => (id === 'b-id' ? 'failure' : 'success') },
-    want: { kill: ['b LivenessProbe'], start: [] },
-  },
-  {
-    title: 'first init container runs',
-    pod: twoContainerPod(init),
-    has: runtime(s, has('i', 'running')),
-    want: { init: [], start: [], kill: [] },
-  },
-  {
-    title: 'first init container done',
-    pod: twoContainerPod(init),
-    has: runtime(s, has('i', 0)),
-    want: { init: ['side'], start: [] },
-  },
-  {
-    title: 'sidecar started',
-    pod: twoContainerPod(init),
-    has: runtime(s, has('side', 'running'), has('i', 0)),
-    want: { init: ['j'], start: [] },
-  },
-  {
-    title: 'init containers done',
-    pod: twoContainerPod(init),
-    has: runtime(s, has('j', 0), has('side', 'running'), has('i', 0)),
-    want: { init: [], start: ['a', 'b'] },
-  },
-  {
-    title: 'init container failed',
-    pod: twoContainerPod(init),
-    has: runtime(s, has('i', 1)),
-    want: { init: ['i'], start: [] },
-  },
-  {
-    title: 'init container failed, Never',
-    pod: twoContainerPod({ ...init, restartPolicy: 'Never' }),
-    has: runtime(s, has('i', 1)),
-    want: { init: [], kill: 'pod', sandbox: 'kept' },
-  },
-  {
-    title: 'a sidecar ended while the rest runs',
-    pod: twoContainerPod(init),
-    has: runtime(s, has('a', 'running'), has('b', 'running'), has('side', 1), has('i', 0)),
-    want: { init: ['side'], start: [], kill: [] },
-  },
-  {
-    title: 'init containers of a lost sandbox run again',
-    pod: twoContainerPod(init),
-    has: runtime([sandbox(1), sandbox(0, false)], has('i', 0, 's0'), has('a', 255, 's0')),
-    want: { init: ['i'], start: [] },
-  },
-];
+const never = { restartPolicy: 'Never' };
+const onFailure = { restartPolicy: 'OnFailure' };
+const bothRunning = runtime(s, has('a', 'running'), has('b', 'running'));
+const bIsDead: Partial<ProbeResults> = { liveness: (id) => (id === 'b-id' ? 'failure' : 'success') };
+
+const cases: Record<
+  string,
+  [spec: Partial<Pod['spec']>, has: PodRuntime, want: object, results?: Partial<ProbeResults>]
+> = {
+  'a new pod': [{}, runtime([]), { sandbox: 0, kill: 'pod', init: [], start: ['a', 'b'] }],
+  'a new pod with init containers': [init, runtime([]), { sandbox: 0, init: ['i'], start: [] }],
+  'all runs': [{}, bothRunning, { sandbox: 'kept', kill: [], start: [] }],
+  'one ended, restarted': [{}, runtime(s, has('a', 0), has('b', 'running')), { start: ['a'], kill: [] }],
+  'one ended well, OnFailure': [onFailure, runtime(s, has('a', 0), has('b', 'running')), { start: [], kill: [] }],
+  'one ended badly, OnFailure': [onFailure, runtime(s, has('a', 1), has('b', 'running')), { start: ['a'] }],
+  'one ended, Never': [never, runtime(s, has('a', 1), has('b', 'running')), { start: [], kill: [] }],
+  'all ended, Never': [never, runtime(s, has('a', 1), has('b', 0)), { start: [], kill: 'pod', sandbox: 'kept' }],
+  'the sandbox is lost': [
+    {},
+    runtime([sandbox(3, false)], has('a', 255, 's3')),
+    { sandbox: 4, kill: 'pod', start: ['a', 'b'] },
+  ],
+  'the sandbox is lost, Never': [
+    never,
+    runtime([sandbox(0, false)], has('a', 255)),
+    { sandbox: 'kept', kill: 'pod', start: [] },
+  ],
+  'the sandbox is lost after success, OnFailure': [
+    onFailure,
+    runtime([sandbox(0, false)], has('a', 0), has('b', 255)),
+    { sandbox: 1, start: ['b'] },
+  ],
+  'two ready sandboxes': [{}, runtime([sandbox(1), sandbox(0)]), { sandbox: 2, kill: 'pod' }],
+  'another image': [
+    {},
+    runtime(s, has('a', 'running', 's0', 'app:v0'), has('b', 'running')),
+    { kill: ['a ContainerDefinitionChanged'], start: ['a'] },
+  ],
+  liveness: [{}, bothRunning, { kill: ['b LivenessProbe'], start: ['b'] }, bIsDead],
+  'liveness, Never': [never, bothRunning, { kill: ['b LivenessProbe'], start: [] }, bIsDead],
+  'first init container runs': [init, runtime(s, has('i', 'running')), { init: [], start: [], kill: [] }],
+  'first init container done': [init, runtime(s, has('i', 0)), { init: ['side'], start: [] }],
+  'sidecar started': [init, runtime(s, has('side', 'running'), has('i', 0)), { init: ['j'], start: [] }],
+  'init containers done': [
+    init,
+    runtime(s, has('j', 0), has('side', 'running'), has('i', 0)),
+    { init: [], start: ['a', 'b'] },
+  ],
+  'init container failed': [init, runtime(s, has('i', 1)), { init: ['i'], start: [] }],
+  'init container failed, Never': [
+    { ...init, restartPolicy: 'Never' },
+    runtime(s, has('i', 1)),
+    { init: [], kill: 'pod', sandbox: 'kept' },
+  ],
+  'a sidecar ended while the rest runs': [
+    init,
+    runtime(s, has('a', 'running'), has('b', 'running'), has('side', 1), has('i', 0)),
+    { init: ['side'], start: [], kill: [] },
+  ],
+  'init containers of a lost sandbox run again': [
+    init,
+    runtime([sandbox(1), sandbox(0, false)], has('i', 0, 's0'), has('a', 255, 's0')),
+    { init: ['i'], start: [] },
+  ],
+};
 
 t.test('a resize restarts a container where its policy says so', async (t) => {
   const sized = (cpu: string, memory: string) =>
@@ -247,9 +170,9 @@ t.test('the end of one container has all of them run again where its rule says s
   t.match(after(41), { restartAllAfter: undefined, containersToStart: { length: 0 } });
 });
 
-for (const { title, pod, has, want, results } of cases)
+for (const [title, [spec, has, want, results]] of Object.entries(cases))
   t.test(title, async (t) => {
-    const found = names(computeActions(pod, has, { ...noProbeResults, ...results }));
+    const found = names(computeActions(twoContainerPod(spec), has, { ...noProbeResults, ...results }));
     t.strictSame(found, { ...found, ...want });
   });
 

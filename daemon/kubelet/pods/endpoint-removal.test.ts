@@ -1,10 +1,11 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import t from 'tap';
 import { isPodReady } from '../../apimachinery/conditions.ts';
 import { endpointslices, pods, services } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 
 const key = (name: string) => ({ namespace: 'default', name });
@@ -67,17 +68,17 @@ async function connectionsMissed(t, otherEndpoints: object[]): Promise<number> {
   await node.until('web', isPodReady);
 
   // This process stands in for the container, and gets a connection before each of the first looks.
-  const server = createServer((socket) => socket.end()).listen(0, '127.0.0.1');
+  const server = createServer((socket) => socket.end());
+  const port = await listenOnLoopback(server);
   t.teardown(() => server.close());
   let lateConnections = 4;
   const containerPid = async () => {
-    if (lateConnections-- > 0)
-      await once(connect((server.address() as AddressInfo).port, '127.0.0.1').resume(), 'close');
+    if (lateConnections-- > 0) await once(connect(port, '127.0.0.1').resume(), 'close');
     return process.pid;
   };
   Object.assign(node.runtime, { containerPid });
 
-  await node.client.delete(pods, key('web'), { gracePeriodSeconds: 30 });
+  await node.remove('web', 30);
   await eventually('the pod ends', () => node.containerOf('web') === undefined);
   return Math.max(0, lateConnections);
 }

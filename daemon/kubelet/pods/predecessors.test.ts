@@ -3,7 +3,6 @@ import { pods } from '../../apimachinery/types/resources.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 
-const key = (name: string) => ({ namespace: 'default', name });
 const ofDb = { annotations: { 'balsa.io/starts-after-pods-of': 'db' } };
 
 /** A node whose containers stop only after `release`. */
@@ -40,7 +39,7 @@ for (const [how, gracePeriodSeconds] of [
     const { node, release, writer, running, sandboxesAfterAnotherStart } = await setUp(t);
     await writer('db-1-old');
     await running('db-1-old');
-    await node.client.delete(pods, key('db-1-old'), { gracePeriodSeconds });
+    await node.remove('db-1-old', gracePeriodSeconds);
 
     await writer('db-2-new', ofDb);
     await writer('db-2-elsewhere', ofDb, '/tmp');
@@ -58,7 +57,7 @@ t.test('a pod starts after a predecessor that left the API while balsad was stop
   await writer('db-0');
   await running('db-0');
   await node.restart(async () => {
-    await node.client.delete(pods, key('db-0'), { gracePeriodSeconds: 0 });
+    await node.remove('db-0', 0);
     await writer('db-0');
   });
   t.same(await sandboxesAfterAnotherStart(), ['bystander', 'db-0']);
@@ -70,10 +69,10 @@ t.test('a pod that waits for its predecessor can be deleted', async (t) => {
   const { node, writer, running, sandboxesAfterAnotherStart } = await setUp(t);
   await writer('db-1-old');
   await running('db-1-old');
-  await node.client.delete(pods, key('db-1-old'), { gracePeriodSeconds: 30 });
+  await node.remove('db-1-old', 30);
   await writer('db-1-new', ofDb);
   t.same(await sandboxesAfterAnotherStart(), ['bystander', 'db-1-old']);
 
-  await node.client.delete(pods, key('db-1-new'), { gracePeriodSeconds: 30 });
+  await node.remove('db-1-new', 30);
   await eventually('it is gone', async () => (await node.client.list(pods)).items.length === 2);
 });

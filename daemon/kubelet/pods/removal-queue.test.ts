@@ -62,7 +62,7 @@ t.test('a running pod is stopped and removed while finished pods wait, also afte
   await Promise.all(
     finished.map(async (name) => {
       await node.run(name, { restartPolicy: 'Never' });
-      runtime.exit(runtime.running(name).id, 0);
+      node.exit(name, 0);
       await node.inPhase(name, 'Succeeded');
     }),
   );
@@ -77,12 +77,10 @@ t.test('a running pod is stopped and removed while finished pods wait, also afte
       return original(id);
     };
   }
-  const remove = (name: string, gracePeriodSeconds: number) =>
-    client.delete(pods, { namespace: 'default', name }, { gracePeriodSeconds });
   const passesThem = async (when: string, began: number): Promise<void> => {
     await soon('the slots are taken', () => held.length >= removalSlots);
     await node.run('web');
-    await remove('web', 30);
+    await node.remove('web', 30);
     await soon('the running pod is gone', async () => (await client.list(pods)).items.length === 0);
     // On a slow machine, slots time out meanwhile.
     const rounds = 1 + Math.floor((performance.now() - began) / slotTimeoutMs);
@@ -90,7 +88,7 @@ t.test('a running pod is stopped and removed while finished pods wait, also afte
   };
 
   const deletedAt = performance.now();
-  for (const name of finished) await remove(name, 0);
+  for (const name of finished) await node.remove(name, 0);
   await passesThem('after the deletion', deletedAt);
   const restartedAt = performance.now();
   await node.restart(async () => held.splice(0));

@@ -3,7 +3,6 @@ import { syncBuiltinESMExports } from 'node:module';
 import { mock } from 'node:test';
 import t, { type Test } from 'tap';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
-import { pods } from '../../apimachinery/types/resources.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 import { unappliedResizes } from './allocation.ts';
 
@@ -15,7 +14,7 @@ t.test('a resize is in progress until the runtime has applied it', async (t) => 
   const { promise: applied, resolve: apply } = Promise.withResolvers<void>();
   node.runtime.updateContainerResources = () => applied;
   const containers = [{ ...pod.spec.containers[0], resources: { requests: { cpu: '20m' } } }];
-  await node.client.patch(pods, { namespace: 'default', name: 'p' }, { spec: { containers } }, { type: 'merge' });
+  await node.patch('p', { spec: { containers } });
   t.ok(inProgress(await node.until('p', ({ status }) => status.containerStatuses[0].allocatedResources.cpu === '20m')));
   apply();
   await node.until('p', (one) => !inProgress(one));
@@ -42,10 +41,8 @@ t.test('a memory limit below the usage is not applied, and a revert ends the res
   fakeMemoryUsage(t, node.runtime.running('p').id, 50e6);
   const applied: bigint[] = [];
   node.runtime.updateContainerResources = async (_id, wanted) => void applied.push(wanted.memoryLimitInBytes);
-  const resize = (memory: string) => {
-    const containers = [{ ...pod.spec.containers[0], resources: limited(memory) }];
-    return node.client.patch(pods, { namespace: 'default', name: 'p' }, { spec: { containers } }, { type: 'merge' });
-  };
+  const resize = (memory: string) =>
+    node.patch('p', { spec: { containers: [{ ...pod.spec.containers[0], resources: limited(memory) }] } });
   const limitOf = ({ status }: Pod) => status.containerStatuses[0].resources.limits.memory;
   const errorOf = ({ status }: Pod) => status.conditions.find(({ reason }) => reason === 'Error');
 
@@ -84,9 +81,7 @@ t.test(
     node.runtime.updateContainerResources = async (_id, { cpuShares }) => {
       shares = cpuShares;
     };
-    await node.restart(() =>
-      node.client.patch(pods, { namespace: 'default', name: 'p' }, { spec: init('250m') }, { type: 'merge' }),
-    );
+    await node.restart(() => node.patch('p', { spec: init('250m') }));
     await node.until('p', ({ status }) => shares && status.allocatedResources.cpu === '255m');
     t.equal(shares, 256n);
   },

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { events, pods } from '../../apimachinery/types/resources.ts';
+import { events } from '../../apimachinery/types/resources.ts';
 import { longWaitMs } from '../../client/wait-events.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
@@ -14,7 +14,7 @@ t.test('a postStart hook that hangs does not keep a deleted pod running', async 
   });
   await node.create('hung', {}, { lifecycle: { postStart: { exec: { command: ['wait'] } } } });
   await hooked;
-  await node.client.delete(pods, { namespace: 'default', name: 'hung' });
+  await node.remove('hung');
   await t.resolves(eventually('the container is gone', () => node.containerOf('hung') === undefined));
 });
 

@@ -3,13 +3,14 @@ import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
-import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js';
+import { Server as GrpcServer } from '@grpc/grpc-js';
 import t from 'tap';
 import { RuntimeError } from '../../host/runtime-error.ts';
 import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { connectRuntime } from '../runtime/cri.ts';
+import { listenGrpc } from '../testing/grpc-server.ts';
 import { probeExec, probeGrpc, probeHttp, probeTcp, resolvePort } from './handlers.ts';
 
 const container = { name: 'c', ports: [{ name: 'web', containerPort: 8080 }] };
@@ -100,30 +101,12 @@ t.test('grpc', async (t) => {
   const server = new GrpcServer();
   let asked = '';
   const bytes = (value: Buffer) => value;
-  server.addService(
-    {
-      check: {
-        path: '/grpc.health.v1.Health/Check',
-        requestStream: false,
-        responseStream: false,
-        requestSerialize: bytes,
-        requestDeserialize: bytes,
-        responseSerialize: bytes,
-        responseDeserialize: bytes,
-      },
-    },
-    {
-      check: (call: { request: Buffer }, callback: (error: null, value: Buffer) => void) => {
-        asked = call.request.subarray(2).toString();
-        callback(null, Buffer.from([0x08, asked === 'well' ? 1 : 2]));
-      },
-    },
-  );
-  const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    ),
-  );
+  const check = (call: { request: Buffer }, callback: (error: null, value: Buffer) => void) => {
+    asked = call.request.subarray(2).toString();
+    callback(null, Buffer.from([0x08, asked === 'well' ? 1 : 2]));
+  };
+  server.register('/grpc.health.v1.Health/Check', check, bytes, bytes, 'unary');
+  const port = await listenGrpc(server, '127.0.0.1:0');
   t.match(await probeGrpc('127.0.0.1', port, 'well', 30_000), { outcome: 'success' });
   t.equal(asked, 'well');
   t.strictSame(await probeGrpc('127.0.0.1', port, '', 30_000), {

@@ -43,26 +43,26 @@ t.test('a stall that outlasts the timeout fails no probe', async (t) => {
   );
 });
 
-const startWorker = (kind: string, probe: Probe, freezes = new PodFreezes(), events: string[] = []) =>
-  new ProbeWorker({
-    kind,
+/** Starts the readiness probe of a pod on the loopback address. `events` gets the events of its container. */
+function startWorker(probe: Probe, { podIp = '127.0.0.1', events = [], ...more } = {}) {
+  const worker = new ProbeWorker({
+    kind: 'readiness',
     probe,
-    target: {
-      pod: { metadata: { uid: 'u' } },
-      container,
-      containerId: 'id',
-      startedAtMs: 0,
-      podIp: '127.0.0.1',
-    } as never,
+    target: { pod: { metadata: { uid: 'u' }, spec: {} }, container, containerId: 'id', startedAtMs: 0, podIp },
     runtime: new HollowRuntime(),
-    events: { container: (_pod, _container, ...words) => events.push(words.join(' ')) } as never,
-    freezes,
+    events: { container: (_pod, _container, ...words) => events.push(words.join(' ')) },
+    logger: { debug() {} },
+    freezes: new PodFreezes(),
     started: () => true,
     onChange() {},
-  });
+    ...more,
+  } as never);
+  t.teardown(() => worker.stop());
+  return worker;
+}
 
-async function firstResult(probe: Probe, freezes?: PodFreezes, events?: string[]) {
-  const worker = startWorker('liveness', { ...probe, failureThreshold: 1 }, freezes, events);
+async function firstResult(probe: Probe, more = {}) {
+  const worker = startWorker({ ...probe, failureThreshold: 1 }, { kind: 'liveness', ...more });
   await until(() => worker.counts.success + worker.counts.failure > 0);
   worker.stop();
   return worker.outcome;
@@ -73,12 +73,7 @@ t.test('a container that has started is found long before its next regular probe
     let requests = 0;
     const port = await listen(createServer((_, response) => response.writeHead(++requests > 3 ? 200 : 503).end()));
     const events: string[] = [];
-    const worker = startWorker(
-      kind,
-      { httpGet: { port }, periodSeconds: 3600, failureThreshold: 2 },
-      undefined,
-      events,
-    );
+    const worker = startWorker({ httpGet: { port }, periodSeconds: 3600, failureThreshold: 2 }, { kind, events });
     await eventually(`the ${kind} probe succeeds`, () => worker.outcome === 'success');
     worker.stop();
     t.same([requests, worker.counts.failure, events.length], [4, 1, 1], 'only the regular failure counts');
@@ -93,7 +88,7 @@ t.test('a probe between the periods that hangs does not delay the regular probe'
     else response.writeHead(requests === 1 ? 503 : 200).end();
   });
   const probe = { httpGet: { port: await listen(server) }, periodSeconds: 3, timeoutSeconds: 3600 };
-  const worker = startWorker('readiness', probe);
+  const worker = startWorker(probe);
   await eventually('the probe succeeds', () => worker.outcome === 'success');
   worker.stop();
   t.equal(requests, 3);
@@ -116,7 +111,7 @@ t.test('a redirect to another host succeeds with a warning', async (t) => {
   );
   const events: string[] = [];
   for (const httpGet of [{ port }, { port, host: '127.0.0.1' }])
-    t.equal(await firstResult({ httpGet }, undefined, events), 'success');
+    t.equal(await firstResult({ httpGet }, { events }), 'success');
   const warning = 'Warning ProbeWarning Liveness probe warning: Probe terminated redirects, Response body: ';
   t.strictSame([...new Set(events)], [`${warning}moved`, warning], 'the answer of a named host is not shown');
 });
@@ -131,7 +126,7 @@ t.test('a probe that a freeze interrupts is repeated after the thaw', async (t) 
       isFrozen = false;
     });
   });
-  t.equal(await firstResult({ httpGet: { port: await listen(server) }, timeoutSeconds: 0.5 }, freezes), 'success');
+  t.equal(await firstResult({ httpGet: { port: await listen(server) }, timeoutSeconds: 0.5 }, { freezes }), 'success');
 });
 
 t.test('a verdict does not wait for a runtime that hangs, and the diagnosis follows', async (t) => {
@@ -139,52 +134,29 @@ t.test('a verdict does not wait for a runtime that hangs, and the diagnosis foll
   const port = await listen(server);
   await once(server.close(), 'close');
   const answers = [];
-  const worker = new ProbeWorker({
-    kind: 'readiness',
-    before: 'success',
-    probe: { tcpSocket: { port }, failureThreshold: 1, periodSeconds: 0.01 },
-    target: { pod: { metadata: {}, spec: {} }, container, containerId: 'id', startedAtMs: 0, podIp: '127.0.0.1' },
-    runtime: { containerPid: () => new Promise((resolve) => answers.push(resolve)) },
-    events: { container() {} },
-    freezes: new PodFreezes(),
-    started: () => true,
-    onChange() {},
-  });
-  t.teardown(() => worker.stop());
+  const runtime = { containerPid: () => new Promise((resolve) => answers.push(resolve)) };
+  const probe = { tcpSocket: { port }, failureThreshold: 1, periodSeconds: 0.01 };
+  const worker = startWorker(probe, { before: 'success', runtime });
   await until(() => worker.counts.failure > 2);
   t.same([worker.outcome, answers.length], ['failure', 1]);
   answers[0]();
   await until(() => worker.diagnosis !== undefined);
+  worker.stop();
   t.equal(worker.diagnosis.reason, 'ConnectionRefused');
 });
 
-function workerFor(probe: Probe, podIp: string): ProbeWorker {
-  const worker = new ProbeWorker({
-    kind: 'readiness',
-    probe,
-    target: { pod: { metadata: { uid: 'u' } }, container, startedAtMs: 0, podIp },
-    events: { container() {} },
-    logger: { debug() {} },
-    freezes: new PodFreezes(),
-    started: () => true,
-    onChange() {},
-  } as never);
-  t.teardown(() => worker.stop());
-  return worker;
-}
-
 t.test('a period beyond the range of a timer is not taken for none', async (t) => {
   const tcpSocket = { port: await listen(createServer()) };
-  const rare = workerFor({ tcpSocket, periodSeconds: 2 ** 31 - 1 }, '127.0.0.1');
+  const rare = startWorker({ tcpSocket, periodSeconds: 2 ** 31 - 1 });
   await until(() => rare.counts.success > 0);
-  const frequent = workerFor({ tcpSocket, periodSeconds: 0.01 }, '127.0.0.1');
+  const frequent = startWorker({ tcpSocket, periodSeconds: 0.01 });
   await until(() => frequent.counts.success > 3);
   frequent.stop();
   t.equal(rare.counts.success, 1);
 });
 
 t.test("the probe of a pod without an address does not reach the node's loopback address", async (t) => {
-  const { counts } = workerFor({ tcpSocket: { port: await listen(createServer()) } }, '');
+  const { counts } = startWorker({ tcpSocket: { port: await listen(createServer()) } }, { podIp: '' });
   await until(() => counts.success + counts.failure + counts.unknown > 0);
   t.strictSame(counts, { success: 0, failure: 0, unknown: 1 });
 });

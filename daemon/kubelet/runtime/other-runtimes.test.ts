@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
+import { Server, type sendUnaryData } from '@grpc/grpc-js';
 import { parse } from 'smol-toml';
 import t, { type Test } from 'tap';
 import {
@@ -10,7 +10,6 @@ import {
   PodSandbox,
   RuntimeServiceService,
 } from '../../../proto/generated/cri/runtime/v1/api.ts';
-import { pods } from '../../apimachinery/types/resources.ts';
 import { configFromArguments } from '../../config/config.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
@@ -18,6 +17,7 @@ import { crioDropInFor } from '../../node/crio-drop-in.ts';
 import { hollowHost } from '../hollow/hollow-host.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { parseLogLine } from '../server/cri-log.ts';
+import { listenGrpc } from '../testing/grpc-server.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 import { settingsOf } from '../testing/settings.ts';
 import { connectRuntime } from './cri.ts';
@@ -63,12 +63,7 @@ t.test('a pod gets its AppArmor profile, and a privileged debugging container', 
   const { config } = await node.run('p', { securityContext });
   t.equal(config.linux?.securityContext?.apparmorProfile, 'unconfined');
   const ephemeralContainers = [{ name: 'debug', image: 'app:v1', securityContext: { privileged: true } }];
-  await node.client.patch(
-    pods,
-    { namespace: 'default', name: 'p' },
-    { spec: { ephemeralContainers } },
-    { type: 'merge' },
-  );
+  await node.patch('p', { spec: { ephemeralContainers } });
   await node.until('p', ({ status }) => status?.ephemeralContainerStatuses?.[0]?.state?.running);
 });
 
@@ -98,19 +93,24 @@ t.test('--cgroup-driver speaks for a runtime that does not, and may not contradi
   await t.rejects(start(t, contrary, external, '--cgroup-driver=systemd'), /the container runtime uses cgroupfs/);
 });
 
-t.test('the cgroup driver and streaming URLs on the wire', async (t) => {
-  const endpoint = `unix://${directory}/cri.sock`;
-  const answers: object[] = [];
-  const answer = (_: unknown, done: sendUnaryData<object>) =>
-    answers.length === 0 ? done({ code: 12, details: 'unknown method' }) : done(null, answers.shift());
-  const server = new Server();
-  server.addService(RuntimeServiceService, { runtimeConfig: answer, portForward: answer });
-  await new Promise((resolve) => server.bindAsync(endpoint, ServerCredentials.createInsecure(), resolve));
+/** Connects to a runtime that has these methods of a service. */
+async function runtimeServing(t: Test, service, methods) {
+  const [server, endpoint] = [new Server(), `unix://${temporaryDirectory(t)}/cri.sock`];
+  server.addService(service, methods);
+  await listenGrpc(server, endpoint);
   const runtime = connectRuntime(endpoint);
   t.teardown(() => {
     runtime.close();
     server.forceShutdown();
   });
+  return runtime;
+}
+
+t.test('the cgroup driver and streaming URLs on the wire', async (t) => {
+  const answers: object[] = [];
+  const answer = (_: unknown, done: sendUnaryData<object>) =>
+    answers.length === 0 ? done({ code: 12, details: 'unknown method' }) : done(null, answers.shift());
+  const runtime = await runtimeServing(t, RuntimeServiceService, { runtimeConfig: answer, portForward: answer });
   t.equal(await runtime.cgroupDriver(), undefined);
   answers.push(
     {},
@@ -124,23 +124,15 @@ t.test('the cgroup driver and streaming URLs on the wire', async (t) => {
 });
 
 t.test('what a runtime does not list is gone, whatever its error', async (t) => {
-  const endpoint = `unix://${directory}/gone.sock`;
   // cri-dockerd passes Docker's errors on as Unknown.
   const fail = (_: unknown, done: sendUnaryData<object>) => done({ code: 2, details: 'an error of Docker' });
   const list = (field: string, type) => (call, done: sendUnaryData<object>) =>
     done(null, { [field]: call.request.filter.id === 'there' ? [type.fromPartial({ id: 'there' })] : [] });
   const calls = ['containerStatus', 'podSandboxStatus', 'stopContainer', 'removeContainer'];
-  const server = new Server();
-  server.addService(RuntimeServiceService, {
+  const runtime = await runtimeServing(t, RuntimeServiceService, {
     ...Object.fromEntries(calls.map((name) => [name, fail])),
     listContainers: list('containers', Container),
     listPodSandbox: list('items', PodSandbox),
-  });
-  await new Promise((resolve) => server.bindAsync(endpoint, ServerCredentials.createInsecure(), resolve));
-  const runtime = connectRuntime(endpoint);
-  t.teardown(() => {
-    runtime.close();
-    server.forceShutdown();
   });
   for (const name of calls) {
     await t.rejects(runtime[name]('there', 0), { code: 'Unknown' }, name);
@@ -171,15 +163,11 @@ t.test("Docker's log format", async (t) => {
 });
 
 t.test("an image's configuration is read once by its ID, and each time by its name", async (t) => {
-  const [server, endpoint] = [new Server(), `unix://${directory}/images.sock`];
   let reads = 0;
-  server.addService(ImageServiceService, {
+  const runtime = await runtimeServing(t, ImageServiceService, {
     imageStatus: (_: unknown, respond: sendUnaryData<unknown>) =>
       respond(null, { info: { info: JSON.stringify({ imageSpec: { architecture: `read ${++reads}` } }) } }),
   });
-  await new Promise((resolve) => server.bindAsync(endpoint, ServerCredentials.createInsecure(), resolve));
-  const runtime = connectRuntime(endpoint);
-  t.teardown(() => void [runtime.close(), server.forceShutdown()]);
   const id = `sha256:${'a'.repeat(64)}`;
   const seen = [];
   for (const image of [id, id, 'app:v1', 'app:v1']) seen.push((await runtime.imageConfig(image))?.architecture);

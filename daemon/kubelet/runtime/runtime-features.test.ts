@@ -139,7 +139,7 @@ t.test('a bandwidth limit is set once for each sandbox, and a failure is reporte
   const limited = (direction: string) => ({ annotations: { [`kubernetes.io/${direction}-bandwidth`]: '10M' } });
   await node.run('free');
   await node.run('in', {}, {}, limited('ingress'));
-  node.runtime.exit(node.runtime.running('in').id, 0);
+  node.exit('in', 0);
   await node.until('in', ({ status }) => status?.containerStatuses?.[0]?.restartCount === 1);
   t.same(calls, [{ ingress: 10_000_000, egress: 0 }]);
   await node.run('out', {}, {}, limited('egress'));

@@ -1,5 +1,6 @@
 import { appendFileSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import t from 'tap';
@@ -17,13 +18,9 @@ const line = (text: string, second = 0, tag = 'F', stream = 'stdout') =>
   `2026-01-01T00:00:${String(second).padStart(2, '0')}.123456789Z ${stream} ${tag} ${text}\n`;
 const ended = async () => false;
 
-async function read(path: string, query: string, isRunning = ended): Promise<string> {
-  const chunks: Buffer[] = [];
-  const options = parseLogOptions(new URLSearchParams(query));
-  for await (const chunk of readContainerLog(path, options, isRunning, new AbortController().signal))
-    chunks.push(chunk);
-  return Buffer.concat(chunks).toString();
-}
+const chunksOf = (path: string, query: string, isRunning = ended) =>
+  readContainerLog(path, parseLogOptions(new URLSearchParams(query)), isRunning, new AbortController().signal);
+const read = async (...args: Parameters<typeof chunksOf>) => String(await buffer(chunksOf(...args)));
 
 t.test('lines of the format, and others', async (t) => {
   const parsed = parseLogLine(Buffer.from(line('two words').trimEnd()));
@@ -85,9 +82,8 @@ t.test('a tail has as many lines as asked for while the container writes', async
   const path = file(`${line('one') + line('two')}${line('half').slice(0, 40)}`);
   t.equal(await read(path, 'tailLines=1'), 'two\n', 'a line that is half written is not one of them');
   const growing = file(line('one') + line('two'));
-  const options = parseLogOptions(new URLSearchParams('tailLines=1'));
   const chunks: string[] = [];
-  for await (const chunk of readContainerLog(growing, options, ended, new AbortController().signal))
+  for await (const chunk of chunksOf(growing, 'tailLines=1'))
     if (chunks.push(chunk.toString()) < 5) appendFileSync(growing, line('later'));
   t.same(chunks, ['two\n']);
 });
@@ -164,9 +160,8 @@ t.test('a file that is older than --since is not read', async (t) => {
 t.test('a follower that is several rotations behind gets each line that is on the disk once', async (t) => {
   for (const isPruned of [false, true]) {
     const path = file(line('a'));
-    const options = parseLogOptions(new URLSearchParams('follow=true'));
     let text = '';
-    for await (const chunk of readContainerLog(path, options, ended, new AbortController().signal)) {
+    for await (const chunk of chunksOf(path, 'follow=true')) {
       text += chunk;
       if (text !== 'a\n') continue;
       appendFileSync(path, line('b'));

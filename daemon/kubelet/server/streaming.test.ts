@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { type AddressInfo, connect, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { SpdyConnection } from '../../transport/spdy/connection.ts';
 import { passThrough } from './streaming.ts';
 
@@ -22,10 +23,9 @@ function collect(socket: Socket): () => Buffer {
 
 async function dial(t: Test, path: string) {
   const listen = async () => {
-    const server = createServer().listen(0, '127.0.0.1');
+    const server = createServer();
     t.teardown(() => void server.close());
-    await once(server, 'listening');
-    return { port: (server.address() as AddressInfo).port, upgraded: once(server, 'upgrade') };
+    return { port: await listenOnLoopback(server), upgraded: once(server, 'upgrade') };
   };
   const [kubelet, streaming] = [await listen(), await listen()];
   const client = connect({ port: kubelet.port, host: '127.0.0.1', allowHalfOpen: true });

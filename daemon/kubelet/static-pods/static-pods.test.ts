@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import t from 'tap';
 import { completePod, decodePod } from '../../api/resources/complete-pod.ts';
+import { isPodReady } from '../../apimachinery/conditions.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { nodes, pods } from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
@@ -16,6 +17,8 @@ import { readManifest } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
 
 const logger = createLogger('test', 'silent');
+const codec = { decode: decodePod, complete: completePod };
+const reader = { nodeName: 'n1', ...codec };
 const key = { namespace: 'default', name: 'web-n1' };
 const manifest = (image: string): string => `
 apiVersion: v1
@@ -27,7 +30,6 @@ spec:
 `;
 
 t.test('a manifest becomes a pod of its node', async (t) => {
-  const reader = { nodeName: 'n1', decode: decodePod, complete: completePod };
   const warnings: string[] = [];
   const read = (spec: string): Pod =>
     readManifest(
@@ -71,7 +73,6 @@ t.test('one bad file harms only itself', async (t) => {
   symlinkSync('nowhere', join(directory, 'a-dangling.yaml'));
   symlinkSync('folder', join(directory, 'b-folder.yaml'));
   execFileSync('mkfifo', [join(directory, 'c-fifo.yaml')]);
-  const reader = { nodeName: 'n1', decode: decodePod, complete: completePod };
   const manifests = new ManifestDirectory({ ...reader, directory, logger: pino({ level: 'silent' }), onChange() {} });
   await manifests.start();
   await manifests.stop();
@@ -91,13 +92,8 @@ t.test('a restart with manifests that cannot be read leaves their pods running',
   const start = (target: string) => {
     rmSync(directory, { force: true });
     symlinkSync(target, directory);
-    const manifests = { directory, decode: decodePod, complete: completePod };
-    return startHollowKubelet(runtime, {
-      client: new FakeClient(),
-      dataDir,
-      manifests,
-      logger,
-    });
+    const manifests = { directory, ...codec };
+    return startHollowKubelet(runtime, { client: new FakeClient(), dataDir, manifests, logger });
   };
   const running = async () => (await runtime.listContainers({ state: { state: 1 } })).map(({ id }) => id);
   const first = await start('real');
@@ -124,28 +120,20 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
       const { items } = await client.list(pods, {});
       return items.find(({ metadata }) => metadata.name === key.name && accept(items[0] as Pod));
     });
-  const isReady = ({ status }: Pod): boolean =>
-    status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') ?? false;
 
-  let reachable = (): void => {};
   const create = client.create.bind(client);
-  const cutOff = new Promise<void>((resolve) => (reachable = resolve));
+  const { promise: cutOff, resolve: reachable } = Promise.withResolvers<void>();
   client.create = async (...args) => {
     await cutOff;
     return create(...args);
   };
-  const starting = startHollowKubelet(runtime, {
-    client,
-    dataDir,
-    manifests: { directory, decode: decodePod, complete: completePod },
-    logger,
-  });
+  const starting = startHollowKubelet(runtime, { client, dataDir, manifests: { directory, ...codec }, logger });
   await until(() => runtime.containers.size > 0 || undefined);
   reachable();
   const kubelet = await starting;
   t.teardown(() => kubelet.stop());
 
-  const first = await mirror(isReady);
+  const first = await mirror(isPodReady);
   const hash = first.metadata.annotations?.['kubernetes.io/config.hash'];
   const { uid } = (await client.get(nodes, { name: 'n1' })).metadata;
   t.match(first.metadata, {
@@ -159,11 +147,11 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
   const none = () => until(async () => (await client.list(pods, {})).items.length === 0 || undefined);
   await client.delete(pods, key, { gracePeriodSeconds: 30 });
   await none(); // Long enough for whoever waits for its end.
-  const second = await mirror((pod) => pod.metadata.uid !== first.metadata.uid && isReady(pod));
+  const second = await mirror((pod) => pod.metadata.uid !== first.metadata.uid && isPodReady(pod));
   t.same([...runtime.containers.keys()], [container], 'the pod itself was not touched');
 
   writeFileSync(join(directory, 'web.yaml'), manifest('app:v2'));
-  const third = await mirror((pod) => pod.spec.containers[0]?.image === 'app:v2' && isReady(pod));
+  const third = await mirror((pod) => pod.spec.containers[0]?.image === 'app:v2' && isPodReady(pod));
   t.not(third.metadata.annotations?.['kubernetes.io/config.mirror'], hash);
   t.not(third.metadata.uid, second.metadata.uid);
   t.equal(runtime.sandboxes.size, 1, 'the old one has gone');
@@ -175,14 +163,9 @@ t.test('it runs without an API, is mirrored there, and goes with its file', asyn
 
 t.test('no annotation makes a pod of the API static', async (t) => {
   const isolated: string[] = [];
-  const node = await startHollowNode(
-    t,
-    {},
-    {
-      isolate: async ({ metadata }) => void isolated.push(metadata.name ?? ''),
-      manifests: { directory: t.testdir({ 'web.yaml': manifest('app:v1') }), decode: decodePod, complete: completePod },
-    },
-  );
+  const isolate = async ({ metadata }) => void isolated.push(metadata.name ?? '');
+  const manifests = { directory: t.testdir({ 'web.yaml': manifest('app:v1') }), ...codec };
+  const node = await startHollowNode(t, {}, { isolate, manifests });
   const annotations = { 'kubernetes.io/config.source': 'file', 'kubernetes.io/config.hash': '0'.repeat(32) };
   const { sandbox } = await node.run('marked', {}, {}, { annotations });
   t.equal(sandbox.annotations['kubernetes.io/config.source'], 'api');

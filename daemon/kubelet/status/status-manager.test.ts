@@ -8,12 +8,25 @@ import { until } from '../../lib/testing/eventually.ts';
 import { recordingLogger } from '../../lib/testing/recording-logger.ts';
 import { StatusManager } from './status-manager.ts';
 
-t.test('a status that was stored without an answer is taken back', async (t) => {
+async function apiWithPod(t) {
   const server = await startTestingServer();
   t.teardown(() => server.stop());
   const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
   await admin.create(serviceaccounts, { metadata: { namespace: 'default', name: 'default' } });
-  const web = await admin.create(pods, pod('web'));
+  return { admin, web: await admin.create(pods, pod('web')) };
+}
+
+/** Shows the pod to the manager as the watch would, and skips the manager's delay. */
+async function observe(manager: StatusManager, seen): Promise<void> {
+  mock.timers.enable({ apis: ['setTimeout'] });
+  manager.observe(seen);
+  mock.timers.runAll();
+  mock.timers.reset();
+  await new Promise(setImmediate);
+}
+
+t.test('a status that was stored without an answer is taken back', async (t) => {
+  const { admin, web } = await apiWithPod(t);
   let writes = 0;
   const client = {
     async patch(...args) {
@@ -64,35 +77,21 @@ t.test('a watch that is behind our own write causes no other', async (t) => {
   const manager = new StatusManager(client, recordingLogger().logger);
   const pending = (resourceVersion: string) => pod('web', {}, { uid: 'web', resourceVersion });
   manager.set(pending('9'), { phase: 'Running' });
-  const writesAfterObserving = async (resourceVersion: string): Promise<number> => {
-    mock.timers.enable({ apis: ['setTimeout'] });
-    manager.observe(pending(resourceVersion));
-    mock.timers.runAll();
-    mock.timers.reset();
-    await new Promise(setImmediate);
-    return writes;
-  };
-  t.equal(await writesAfterObserving('9'), 1);
-  t.ok((await writesAfterObserving('11')) > 1, "another's later change does");
+  await observe(manager, pending('9'));
+  t.equal(writes, 1);
+  await observe(manager, pending('11'));
+  t.ok(writes > 1, "another's later change does");
 });
 
 t.test('a running pod that another client marks as Failed gets its phase back', async (t) => {
-  const server = await startTestingServer();
-  t.teardown(() => server.stop());
-  const admin = server.api.clientFor({ name: 'admin', groups: ['system:masters'] });
-  await admin.create(serviceaccounts, { metadata: { namespace: 'default', name: 'default' } });
-  const web = await admin.create(pods, pod('web'));
+  const { admin, web } = await apiWithPod(t);
   const manager = new StatusManager(admin, recordingLogger().logger);
   manager.set(web, { ...web.status, phase: 'Running' });
   await manager.flush(web.metadata.uid);
 
   const patch = { status: { phase: 'Failed', reason: 'Evicted' } };
   const failed = await admin.patch(pods, web.metadata, patch, { type: 'merge', subresource: 'status' });
-  mock.timers.enable({ apis: ['setTimeout'] });
-  manager.observe(failed);
-  mock.timers.runAll();
-  mock.timers.reset();
-  await new Promise(setImmediate);
+  await observe(manager, failed);
   await manager.flush(web.metadata.uid);
 
   const { phase, reason } = (await admin.get(pods, web.metadata)).status;

@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type handleUnaryCall, Server, ServerCredentials } from '@grpc/grpc-js';
+import { type handleUnaryCall, Server } from '@grpc/grpc-js';
 import {
   type Claim,
   type Device,
@@ -8,8 +8,8 @@ import {
   type NodePrepareResourcesRequest,
   type NodePrepareResourcesResponse,
 } from '../../../proto/generated/dra/v1/api.ts';
-import { type RegistrationServer, RegistrationService } from '../../../proto/generated/pluginregistration/v1/api.ts';
 import type { ResourceClaim } from '../../apimachinery/types/resource-v1.ts';
+import { awaitRegistration, listenGrpc } from './grpc-server.ts';
 
 export interface TestDriverOptions {
   /** The kubelet's directory. */
@@ -60,29 +60,16 @@ export async function startTestDriver(options: TestDriverOptions): Promise<TestD
     nodeUnprepareResources: answering('unprepare', unprepare),
   });
   const endpoint = `plugins/${name}/${instance}.sock`;
-  const told = new Promise<string>((resolve) =>
-    server.addService(RegistrationService, {
-      getInfo: (_, answer) =>
-        answer(null, {
-          type: 'DRAPlugin',
-          name,
-          endpoint: join('/var/lib/kubelet', endpoint),
-          supportedVersions: [`${apiVersion}.DRAPlugin`],
-        }),
-      notifyRegistrationStatus({ request }, answer) {
-        answer(null, {});
-        resolve(request.error);
-      },
-    } satisfies RegistrationServer),
-  );
+  const told = awaitRegistration(server, {
+    type: 'DRAPlugin',
+    name,
+    endpoint: join('/var/lib/kubelet', endpoint),
+    supportedVersions: [`${apiVersion}.DRAPlugin`],
+  });
   const sockets = [join(root, endpoint), join(root, `plugins_registry/${instance}-reg.sock`)];
   for (const socket of sockets) {
     mkdirSync(dirname(socket), { recursive: true });
-    await new Promise((resolve, reject) =>
-      server.bindAsync(`unix://${socket}`, ServerCredentials.createInsecure(), (error) =>
-        error ? reject(error) : resolve(0),
-      ),
-    );
+    await listenGrpc(server, `unix://${socket}`);
   }
   const stop = () => {
     server.forceShutdown();

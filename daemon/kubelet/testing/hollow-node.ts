@@ -35,23 +35,33 @@ export async function startHollowNode(
   const options = { client, dataDir, ...more };
   let kubelet = await startHollowKubelet(runtime, options);
   t.teardown(() => kubelet.stop());
-  const get = (name: string): Promise<Pod> => client.get(pods, { namespace: 'default', name });
+  const key = (name: string) => ({ namespace: 'default', name });
+  const get = (name: string): Promise<Pod> => client.get(pods, key(name));
   const until = (name: string, accept: (pod: Pod) => unknown): Promise<Pod> =>
     soon(`pod ${name}: ${accept}`, () => get(name).then((pod) => Boolean(accept(pod)) && pod));
   const create = (name: string, spec: Partial<PodSpec> = {}, container: Partial<Container> = {}, metadata = {}) =>
     client.create(pods, {
-      metadata: { name, namespace: 'default', ...metadata },
+      metadata: { ...key(name), ...metadata },
       spec: { nodeName: 'n1', restartPolicy: 'Always', containers: [{ name, image: 'app:v1', ...container }], ...spec },
     });
   const containerOf = (name: string) =>
     [...runtime.containers.values()].findLast(({ config }) => config.metadata?.name === name);
+  const eventsOf = async (name: string) =>
+    (await client.list(events, { namespace: 'default' })).items.filter((one) => one.involvedObject.name === name);
   return {
     client,
     runtime,
     dataDir,
     create,
+    get,
     until,
     containerOf,
+    eventsOf,
+    patch: (name: string, patch: object) => client.patch(pods, key(name), patch, { type: 'merge' }),
+    remove: (name: string, gracePeriodSeconds?: number) => client.delete(pods, key(name), { gracePeriodSeconds }),
+    /** Ends the running container of this name. */
+    exit: (name: string, code: number) => runtime.exit(runtime.running(name).id, code),
+    stop: () => kubelet.stop(),
     problem: () => kubelet.problem(),
     inPhase: (name: string, phase: string) => until(name, ({ status }) => status?.phase === phase),
     async restart(meanwhile?: () => Promise<unknown>): Promise<void> {
@@ -69,14 +79,8 @@ export async function startHollowNode(
     /** Waits for the pod's event with that reason, and returns its message. */
     warning: (name: string, reason: string, text = /^/): Promise<string> =>
       soon(`${reason} for ${name}`, async () => {
-        const { items } = await client.list(events, { namespace: 'default' });
-        return items.find(
-          (one) =>
-            one.involvedObject.name === name &&
-            one.reason === reason &&
-            one.type === 'Warning' &&
-            text.test(one.message ?? ''),
-        )?.message;
+        const warnings = (await eventsOf(name)).filter((one) => one.type === 'Warning' && one.reason === reason);
+        return warnings.find(({ message = '' }) => text.test(message))?.message;
       }),
   };
 }

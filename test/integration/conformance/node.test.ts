@@ -50,13 +50,9 @@ async function askTcp(address: string, port: number): Promise<Json> {
 }
 
 async function askUdp(address: string, port: number): Promise<Json> {
-  const socket = createSocket('udp4');
-  try {
-    socket.send('?', port, address);
-    return { pod: String((await once(socket, 'message', { signal: AbortSignal.timeout(1000) }))[0]) };
-  } finally {
-    socket.close();
-  }
+  await using socket = createSocket('udp4');
+  socket.send('?', port, address);
+  return { pod: String((await once(socket, 'message', { signal: AbortSignal.timeout(1000) }))[0]) };
 }
 
 const answerOf = (ask: typeof askTcp, address: string, port: number) =>

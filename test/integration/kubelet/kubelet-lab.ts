@@ -1,8 +1,11 @@
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import type { Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
 import { events, pods } from '../../../daemon/apimachinery/types/resources.ts';
 import { FakeClient } from '../../../daemon/client/testing/fake-client.ts';
@@ -12,11 +15,12 @@ import { pauseImage } from '../../../daemon/kubelet/images/local-images.ts';
 import type { Kubelet } from '../../../daemon/kubelet/kubelet.ts';
 import { type Containerd, startContainerd } from '../../../daemon/kubelet/runtime/containerd/containerd.ts';
 import { createLogger } from '../../../daemon/lib/logger.ts';
+import { pollUntil } from '../../../daemon/lib/retry.ts';
+import { eventually, slowness } from '../../../daemon/lib/testing/eventually.ts';
 import { loadOrCreatePki, type Pki } from '../../../daemon/pki/pki.ts';
 import { dockerSocket, OtherRuntime, otherRuntime } from '../../harness/other-runtime.ts';
 
 const logger = createLogger('lab', process.env['BALSA_LOG_LEVEL'] ?? 'error');
-const slowness = Number(process.env['BALSA_LAB_SLOWNESS'] ?? 1);
 
 /** Links and addresses, as the network role would configure them. */
 const cniConfig = (dataDir: string): string =>
@@ -128,26 +132,19 @@ export class KubeletLab {
   }
 
   create(name: string, container: object, spec: object = {}, metadata: object = {}): Promise<Pod> {
-    return this.client.create(pods, {
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: { name, namespace: 'default', ...metadata },
-      spec: {
-        nodeName: 'lab',
-        restartPolicy: 'Always',
-        terminationGracePeriodSeconds: 5,
-        containers: [
-          {
-            name: 'c',
-            image: 'balsa.local/demo:v1',
-            imagePullPolicy: 'IfNotPresent',
-            terminationMessagePath: '/dev/termination-log',
-            ...container,
-          },
-        ],
-        ...spec,
+    const fields = {
+      nodeName: 'lab',
+      restartPolicy: 'Always',
+      terminationGracePeriodSeconds: 5,
+      image: 'balsa.local/demo:v1',
+      container: {
+        name: 'c',
+        imagePullPolicy: 'IfNotPresent',
+        terminationMessagePath: '/dev/termination-log',
+        ...container,
       },
-    });
+    };
+    return this.client.create(pods, pod(name, { ...fields, ...spec }, metadata));
   }
 
   get(name: string): Promise<Pod> {
@@ -155,23 +152,19 @@ export class KubeletLab {
   }
 
   async until(name: string, accept: (pod: Pod) => unknown, timeoutMs = 120_000 * slowness): Promise<Pod> {
-    const end = Date.now() + timeoutMs;
-    for (;;) {
-      const pod = await this.get(name);
-      if (accept(pod)) return pod;
-      if (Date.now() > end)
-        throw new Error(`${name} stays ${JSON.stringify(pod.status)}\n${(await this.events(name)).join('\n')}`);
-      await new Promise((resolve) => setTimeout(resolve, 25));
-    }
+    const pod = await pollUntil(() => this.get(name), {
+      isDone: (one) => Boolean(accept(one)),
+      intervalMs: 25,
+      timeoutMs,
+    });
+    if (accept(pod)) return pod;
+    throw new Error(`${name} stays ${JSON.stringify(pod.status)}\n${(await this.events(name)).join('\n')}`);
   }
 
   async delete(name: string, gracePeriodSeconds = 5): Promise<void> {
     await this.client.delete(pods, { namespace: 'default', name }, { gracePeriodSeconds });
-    for (let tries = 0; tries < 4800; tries++) {
-      if ((await this.client.list(pods)).items.every(({ metadata }) => metadata?.name !== name)) return;
-      await new Promise((resolve) => setTimeout(resolve, 25));
-    }
-    throw new Error(`${name} is not deleted`);
+    const isGone = async () => (await this.client.list(pods)).items.every(({ metadata }) => metadata?.name !== name);
+    await eventually(`${name} is deleted`, isGone, 120_000, 25);
   }
 
   /** `Type Reason message` of the events about a pod. */
@@ -196,24 +189,14 @@ export class KubeletLab {
   }
 
   /** GET on the kubelet's HTTPS API with the API server's certificate, or with none. */
-  fetch(path: string, anonymous = false): Promise<{ code: number; body: string }> {
-    return new Promise((resolve, reject) => {
-      const { cert: _, key: __, ...none } = this.#options(path) as { cert: string; key: string };
-      const sent = request(anonymous ? none : this.#options(path), (response) => {
-        let body = '';
-        response.setEncoding('utf8');
-        response.on('data', (chunk: string) => {
-          body += chunk;
-        });
-        response.on('end', () => resolve({ code: response.statusCode ?? 0, body }));
-      });
-      sent.on('error', reject);
-      sent.end();
-    });
+  async fetch(path: string, anonymous = false): Promise<{ code: number; body: string }> {
+    const sent = request({ ...this.#options(path), ...(anonymous && { cert: undefined, key: undefined }) }).end();
+    const [response] = await once(sent, 'response');
+    return { code: response.statusCode, body: await text(response) };
   }
 
   /** Upgrades to a WebSocket and resolves to all bytes that come until the other side closes or `enough` says so. */
-  webSocket(path: string, enough: (bytes: Buffer) => boolean, send?: (socket: Duplex) => void): Promise<Buffer> {
+  webSocket(path: string, enough: (bytes: Buffer) => boolean): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const headers = {
         Connection: 'Upgrade',
@@ -234,7 +217,6 @@ export class KubeletLab {
         };
         socket.on('data', take);
         socket.on('close', () => resolve(bytes));
-        send?.(socket);
         take(Buffer.alloc(0));
       });
       sent.on('response', (response) => reject(new Error(`not upgraded: ${response.statusCode}`)));

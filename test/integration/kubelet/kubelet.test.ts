@@ -62,14 +62,10 @@ if (inPrivateNetwork(t, import.meta.url)) {
 
   await t.test('environment, files and volumes are as the spec says', async (t) => {
     await lab.client.create(configmaps, {
-      apiVersion: 'v1',
-      kind: 'ConfigMap',
       metadata: { name: 'settings', namespace: 'default' },
       data: { colour: 'green', 'app.conf': 'a=1\n' },
     });
     await lab.client.create(secrets, {
-      apiVersion: 'v1',
-      kind: 'Secret',
       metadata: { name: 'keys', namespace: 'default' },
       data: { token: Buffer.from('s3cret').toString('base64') },
     });
@@ -126,33 +122,30 @@ if (inPrivateNetwork(t, import.meta.url)) {
     );
     const pod = await lab.until('volumes', ended);
     t.equal(pod.status?.phase, 'Succeeded');
-    t.strictSame(
-      (await logs('volumes')).split('\n'),
-      [
-        'colour=green from=s3cret pod=volumes ref=green-$(NOT)-$(X) cpu=250',
-        'a=1',
-        '..data/app.conf',
-        '440',
-        'app="volumes"',
-        'tier="back"',
-        'a=1',
-        'tmpfs',
-        '2000:3777',
-        'tmpfs',
-        '/image/bin/sh',
-        '1000',
-        '3000 2000',
-        'read-only',
-        'volumes',
-        '1',
-        'nameserver 10.96.0.10',
-        'options ndots:5',
-        'search default.svc.cluster.local svc.cluster.local cluster.local',
-        'config-read-only',
-        'done',
-        '',
-      ].filter((line) => !line.startsWith('search') || true),
-    );
+    t.strictSame((await logs('volumes')).split('\n'), [
+      'colour=green from=s3cret pod=volumes ref=green-$(NOT)-$(X) cpu=250',
+      'a=1',
+      '..data/app.conf',
+      '440',
+      'app="volumes"',
+      'tier="back"',
+      'a=1',
+      'tmpfs',
+      '2000:3777',
+      'tmpfs',
+      '/image/bin/sh',
+      '1000',
+      '3000 2000',
+      'read-only',
+      'volumes',
+      '1',
+      'nameserver 10.96.0.10',
+      'options ndots:5',
+      'search default.svc.cluster.local svc.cluster.local cluster.local',
+      'config-read-only',
+      'done',
+      '',
+    ]);
     await lab.delete('volumes');
     // A pod that has ended leaves the API at once; its node clears up behind it.
     const mounted = () => readFileSync('/proc/self/mountinfo', 'utf8').includes(`/pods/${pod.metadata?.uid}/`);
@@ -172,10 +165,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
       { restartPolicy: 'Never' },
     );
     await lab.until('hooks', ready);
-    let last = '';
-    const following = lab.fetch('/containerLogs/default/hooks/c?follow=true').then(({ body }) => {
-      last = body;
-    });
+    const following = logs('hooks', '?follow=true');
     const seen: (string | undefined)[] = [];
     lab.client.react((action) => {
       const body = action.body as { status?: Pod['status'] } | undefined;
@@ -184,8 +174,7 @@ if (inPrivateNetwork(t, import.meta.url)) {
         seen.push(`${terminated.exitCode} ${terminated.message}`);
     });
     await lab.delete('hooks');
-    await following;
-    t.equal(last, 'started\n');
+    t.equal(await following, 'started\n');
     t.ok(seen.includes('4 bye\n'), 'the termination message is in the last status');
   });
 

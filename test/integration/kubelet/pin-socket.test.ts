@@ -1,24 +1,23 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, unlinkSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { isMountPoint, unmountBelow } from '../../../daemon/host/mount-table.ts';
 import { unpinSockets, whileSocketIsPinned } from '../../../daemon/kubelet/runtime/containerd/shims/pin-socket.ts';
+import { temporaryDirectory } from '../../../daemon/lib/testing/temporary-directory.ts';
 import { requireRoot } from '../../harness/test-node.ts';
 
 requireRoot();
 
 async function listeningShim(t) {
-  const directory = mkdtempSync(join(tmpdir(), 'pin-'));
+  const directory = temporaryDirectory(t);
   const address = join(directory, 'shim');
   const server = createServer((socket) => socket.end('here')).listen(address);
   t.teardown(async () => {
     await unmountBelow(directory);
     server.close();
-    rmSync(directory, { recursive: true });
   });
   await once(server, 'listening');
   return { directory, address };
