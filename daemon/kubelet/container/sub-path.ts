@@ -18,14 +18,10 @@ async function makeDirectory(files: IsolatedFiles, parent: Located, name: string
     },
   );
   if (!isNew) return;
-  const { file, status } = await openEntry(files, parent.file, name);
-  try {
-    if (!hasType(status, 'S_IFDIR')) throw new Error(`${JSON.stringify(name)} was replaced while it was being made`);
-    await files.chown(file.path, parent.status.uid, parent.status.gid);
-    await files.chmod(file.path, parent.status.mode & 0o7777);
-  } finally {
-    await file.close();
-  }
+  await using made = await openEntry(files, parent.file, name);
+  if (!hasType(made.status, 'S_IFDIR')) throw new Error(`${JSON.stringify(name)} was replaced while it was being made`);
+  await files.chown(made.file.path, parent.status.uid, parent.status.gid);
+  await files.chmod(made.file.path, parent.status.mode & 0o7777);
 }
 
 /** Opens a `subPath` of a volume, and makes it if it is missing. */
@@ -34,25 +30,19 @@ const openSubPath = (volume: string, subPath: string): Promise<Located> =>
 
 /** Where a `subPath` is now. Only for runtimes that mount nothing: the path may lead elsewhere a moment later. */
 export async function resolveSubPath(volume: string, subPath: string): Promise<string> {
-  const { file: source } = await openSubPath(volume, subPath);
-  return isolatedFiles(volume)
-    .readlink(source.path)
-    .finally(() => source.close());
+  await using source = await openSubPath(volume, subPath);
+  return await isolatedFiles(volume).readlink(source.file.path);
 }
 
 /** Bind-mounts a `subPath` on `target`, out of the containers' reach, in place of an earlier mount there. */
 export async function pinSubPath(volume: string, subPath: string, target: string): Promise<void> {
-  const { file: source, status } = await openSubPath(volume, subPath);
-  try {
-    await unmountBelow(target);
-    await rmdir(target).catch((error: NodeJS.ErrnoException) =>
-      error.code === 'ENOTDIR' ? rm(target) : ifMissing(undefined)(error),
-    );
-    await mkdir(dirname(target), { recursive: true, mode: 0o750 });
-    if (hasType(status, 'S_IFDIR')) await mkdir(target);
-    else await writeFile(target, '');
-    await runProgram('mount', argv`--no-canonicalize --bind ${source.path} ${target}`);
-  } finally {
-    await source.close();
-  }
+  await using source = await openSubPath(volume, subPath);
+  await unmountBelow(target);
+  await rmdir(target).catch((error: NodeJS.ErrnoException) =>
+    error.code === 'ENOTDIR' ? rm(target) : ifMissing(undefined)(error),
+  );
+  await mkdir(dirname(target), { recursive: true, mode: 0o750 });
+  if (hasType(source.status, 'S_IFDIR')) await mkdir(target);
+  else await writeFile(target, '');
+  await runProgram('mount', argv`--no-canonicalize --bind ${source.file.path} ${target}`);
 }

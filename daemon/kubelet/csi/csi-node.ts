@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { csidrivers, csinodes, nodes } from '../../apimachinery/types/resources.ts';
 import type { CSIDriver, CSINode, CSINodeDriver } from '../../apimachinery/types/storage-v1.ts';
@@ -61,7 +61,7 @@ export class CsiNodeObject {
   /** Changes the list of drivers; makes the object when there is none. */
   async write(change: (drivers: readonly CSINodeDriver[]) => CSINodeDriver[]): Promise<void> {
     const attempt = async (): Promise<void> => {
-      const old = await this.#find();
+      const old = await unlessNotFound(this.#client.get(csinodes, { name: this.#nodeName }));
       // The object of a Node that has been made again has a new owner.
       const { name = '', uid = '' } = (await this.#node()).metadata;
       const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name, uid }];
@@ -77,22 +77,8 @@ export class CsiNodeObject {
     });
   }
 
-  async driverObject(name: string): Promise<CSIDriver | undefined> {
-    try {
-      return await this.#watched.get(csidrivers, { name });
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
-  }
-
-  async #find(): Promise<CSINode | undefined> {
-    try {
-      return await this.#client.get(csinodes, { name: this.#nodeName });
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
+  driverObject(name: string): Promise<CSIDriver | undefined> {
+    return unlessNotFound(this.#watched.get(csidrivers, { name }));
   }
 
   #node(): Promise<Node> {

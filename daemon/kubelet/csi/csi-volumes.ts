@@ -1,7 +1,7 @@
 import { mkdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type NodeGetVolumeStatsResponse, VolumeUsage_Unit as Unit } from '../../../proto/generated/csi/v1/csi.ts';
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { attachedVolumeName, volumeAttachmentName } from '../../apimachinery/attached-volume.ts';
 import type { SecretReference } from '../../apimachinery/types/core-v1.ts';
 import { nodes, volumeattachments } from '../../apimachinery/types/resources.ts';
@@ -392,9 +392,7 @@ export class CsiVolumes implements VolumePlugin {
   async #attachedAt(directories: readonly string[]): Promise<string[]> {
     if (directories.length === 0) return [];
     const { client, nodeName, paths } = this.#options;
-    const node = await client.get(nodes, { name: nodeName }).catch((error: unknown) => {
-      if (!isApiError(error, 'NotFound')) throw error;
-    });
+    const node = await unlessNotFound(client.get(nodes, { name: nodeName }));
     return (node?.status?.volumesInUse ?? []).filter((name) => {
       const [, driver = '', handle = ''] = /^kubernetes\.io\/csi\/([^^]+)\^(.*)$/s.exec(name) ?? [];
       return directories.includes(dirname(stagingPath(paths, driver, handle)));

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { duplicateConditionOf, duplicateConditionType } from '../../apimachinery/balsa/duplicate-node.ts';
 import { internalIpsOf } from '../../apimachinery/node-addresses.ts';
 import { formatTime } from '../../apimachinery/time.ts';
@@ -105,12 +105,8 @@ export class DuplicateMachineGuard {
 
   async #renewTime(): Promise<string | undefined> {
     const { client, nodeName: name } = this.#options;
-    try {
-      return (await client.get(leases, { namespace: 'kube-node-lease', name })).spec?.renewTime;
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
+    const lease = await unlessNotFound(client.get(leases, { namespace: 'kube-node-lease', name }));
+    return lease?.spec?.renewTime;
   }
 
   #announce(node: Node, address: string): Promise<Node> {

@@ -1,6 +1,5 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { formatMicroTime } from '../../apimachinery/time.ts';
-import type { Lease } from '../../apimachinery/types/coordination-v1.ts';
 import { leases } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -130,7 +129,7 @@ export class NodeLease {
   }
 
   async #write(key: LeaseKey, uid: string | undefined): Promise<void> {
-    const current = await this.#read(key);
+    const current = await unlessNotFound(this.#client.get(leases, key));
     const spec = {
       ...current?.spec,
       holderIdentity: this.#name,
@@ -142,14 +141,5 @@ export class NodeLease {
     const metadata = { ...(current?.metadata ?? key), ...owner };
     if (current !== undefined) await this.#client.update(leases, { ...current, metadata, spec });
     else await this.#client.create(leases, { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec });
-  }
-
-  async #read(key: LeaseKey): Promise<Lease | undefined> {
-    try {
-      return await this.#client.get(leases, key);
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
   }
 }

@@ -15,8 +15,8 @@ import {
 const maxLinks = 40;
 const maxLookUps = 2048;
 
-/** A file that is opened with O_PATH, which has no effect on a FIFO or a device. The caller closes it. */
-export interface Located {
+/** A file that is opened with O_PATH, which has no effect on a FIFO or a device. The caller closes it, or disposes of it. */
+export interface Located extends AsyncDisposable {
   readonly file: OpenFile;
   readonly status: FileStatus;
 }
@@ -26,7 +26,7 @@ export type Locator = Pick<IsolatedFiles, 'open' | 'stat'>;
 async function locate(files: Locator, path: string | Buffer, flags: number): Promise<Located> {
   const file = await files.open(path, O_PATH | flags);
   try {
-    return { file, status: await files.stat(file.path) };
+    return { file, status: await files.stat(file.path), [Symbol.asyncDispose]: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;
@@ -115,15 +115,12 @@ export async function openBeneath(root: string, path: string, { make }: BeneathO
 
 /** The content of a regular file beneath `root`. Rejects for any other type, and for more than `maxBytes`. */
 export async function readBeneath(root: string, path: string, maxBytes: number): Promise<Buffer> {
-  const { file, status } = await openBeneath(root, path);
-  try {
-    if (!hasType(status, 'S_IFREG')) throw new Error(`${JSON.stringify(path)} is not a regular file`);
-    if (status.size > maxBytes)
-      throw Object.assign(new Error(`${JSON.stringify(path)} is larger than ${maxBytes} bytes`), { code: 'EFBIG' });
-    // Without O_NONBLOCK, the open would block while a container holds a file lease (fcntl F_SETLEASE) on the file.
-    const content = await isolatedFiles(root).open(file.path, constants.O_RDONLY | constants.O_NONBLOCK);
-    return await content.read(status.size, 0).finally(() => content.close());
-  } finally {
-    await file.close();
-  }
+  await using located = await openBeneath(root, path);
+  const { file, status } = located;
+  if (!hasType(status, 'S_IFREG')) throw new Error(`${JSON.stringify(path)} is not a regular file`);
+  if (status.size > maxBytes)
+    throw Object.assign(new Error(`${JSON.stringify(path)} is larger than ${maxBytes} bytes`), { code: 'EFBIG' });
+  // Without O_NONBLOCK, the open would block while a container holds a file lease (fcntl F_SETLEASE) on the file.
+  const content = await isolatedFiles(root).open(file.path, constants.O_RDONLY | constants.O_NONBLOCK);
+  return await content.read(status.size, 0).finally(() => content.close());
 }

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -303,13 +304,7 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
   server.on('secureConnection', boundHeaders(server));
   server.on('secureConnection', (socket) => guardListeners(logger, socket));
   const destroySockets = trackSockets(server);
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(serving.port, serving.host, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
+  await once(server.listen(serving.port, serving.host), 'listening');
   return {
     port: (server.address() as AddressInfo).port,
     stop: () =>

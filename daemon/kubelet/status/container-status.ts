@@ -52,6 +52,15 @@ function withinShare(message: string, { spec }: Pod): string {
   return Buffer.from(message).toString('utf8', 0, Math.floor(maxPodMessageBytes / count));
 }
 
+/** The end of a container that the runtime does not know. The API shows its times as null. */
+const unknownEnd = {
+  exitCode: 137,
+  reason: 'ContainerStatusUnknown',
+  message: 'The container could not be located when the pod was terminated',
+  startedAt: null as unknown as string,
+  finishedAt: null as unknown as string,
+};
+
 function stateOf(current: RuntimeContainer, input: StatusInput): ContainerState {
   const { status } = current;
   const containerID = `${input.runtimeName}://${status.id}`;
@@ -76,9 +85,7 @@ function stateOf(current: RuntimeContainer, input: StatusInput): ContainerState 
     default:
       return {
         terminated: {
-          exitCode: 137,
-          reason: 'ContainerStatusUnknown',
-          message: 'The container could not be located when the pod was terminated',
+          ...unknownEnd,
           startedAt: time(status.startedAt),
           finishedAt: time(status.finishedAt),
           containerID,
@@ -128,13 +135,8 @@ function lost(container: Container, old: ContainerStatus | undefined, input: Sta
   if (old.state?.terminated !== undefined) return { ...fresh, ...old };
   const lastState = old.lastState ?? {};
   if (old.state?.running === undefined) return { ...fresh, restartCount: old.restartCount, lastState };
-  const terminated = {
-    exitCode: 137,
-    reason: 'ContainerStatusUnknown',
-    message: 'The container could not be located when the pod was deleted.  The container used to be Running',
-    startedAt: null as unknown as string,
-    finishedAt: null as unknown as string,
-  };
+  const message = 'The container could not be located when the pod was deleted.  The container used to be Running';
+  const terminated = { ...unknownEnd, message };
   if (input.terminated || input.pod.metadata?.deletionTimestamp !== undefined)
     return { ...fresh, restartCount: old.restartCount, state: { terminated }, lastState };
   return { ...fresh, restartCount: old.restartCount + 1, lastState: { terminated } };
@@ -176,10 +178,7 @@ export function containerStatus(
       ready,
       started,
       restartCount: Number(runtime.annotations[annotations.restartCount] ?? runtime.metadata?.attempt ?? 0),
-      image:
-        runtime.image?.image === undefined || runtime.image.image === ''
-          ? (container.image ?? '')
-          : runtime.image.image,
+      image: runtime.image?.image || (container.image ?? ''),
       imageID: runtime.imageRef,
       containerID: `${input.runtimeName}://${runtime.id}`,
       ...(user === undefined
@@ -216,13 +215,6 @@ export function containerStatus(
 
 /** Containers that never ran cannot have succeeded: without this, a pod killed early would look complete. */
 function endNeverStarted(status: ContainerStatus, old: ContainerStatus | undefined): ContainerStatus {
-  const terminated = {
-    exitCode: 137,
-    reason: 'ContainerStatusUnknown',
-    message: 'The container could not be located when the pod was terminated',
-    startedAt: null as unknown as string,
-    finishedAt: null as unknown as string,
-  };
   if (old?.state?.terminated !== undefined) return { ...status, state: old.state };
-  return { ...status, state: { terminated } };
+  return { ...status, state: { terminated: { ...unknownEnd } } };
 }

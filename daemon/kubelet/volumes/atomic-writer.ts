@@ -1,5 +1,6 @@
 import { readdir, readFile, readlink, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { ifMissing } from '../../lib/errors.ts';
 import { type PayloadFiles, pooledFiles } from './payload-files.ts';
 
 export interface PayloadFile {
@@ -14,14 +15,8 @@ const dataLinkName = '..data';
 const nextLinkName = '..data_tmp';
 
 /** Undefined until a payload has been written whole. */
-export async function currentVersion(directory: string): Promise<string | undefined> {
-  try {
-    return await readlink(join(directory, dataLinkName));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
-}
+export const currentVersion = (directory: string): Promise<string | undefined> =>
+  readlink(join(directory, dataLinkName)).catch(ifMissing(undefined));
 
 async function filesBelow(directory: string): Promise<string[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true });
