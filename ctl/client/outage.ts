@@ -1,7 +1,8 @@
 import { backoffMs } from '../../daemon/lib/backoff.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { retry } from '../../daemon/lib/retry.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { ExplainedError } from '../command-line/exit-codes.ts';
+import { isExplained } from '../command-line/exit-codes.ts';
 
 /** Long enough for a server to restart, or for another to take the lead. */
 const outageTimeoutMs = 120_000;
@@ -22,10 +23,10 @@ let lastTold: string | undefined;
 
 /** For a command that repeats a call: says why it waits, once for each cause. */
 export function tellWhyWaiting(error: unknown): void {
-  if (!(error instanceof ExplainedError)) return;
+  if (!isExplained(error)) return;
   // The clock's reading is part of some causes.
-  const cause = error.message.replace(/\d/g, '');
-  if (cause !== lastTold) process.stderr.write(`balsactl: trying again: ${error.message}\n`);
+  const cause = errorMessage(error).replace(/\d/g, '');
+  if (cause !== lastTold) process.stderr.write(`balsactl: trying again: ${errorMessage(error)}\n`);
   lastTold = cause;
 }
 

@@ -1,8 +1,15 @@
 import type { ControlClient } from './services.ts';
 
-/** The answer of the Kubernetes API to a GET of `path`, as it arrives. Leaving the loop or aborting `signal` hangs up. */
-export async function* rawChunks(client: ControlClient, path: string, signal?: AbortSignal): AsyncGenerator<Buffer> {
-  for await (const { chunk } of client.raw({ path }, { signal })) yield chunk;
+/** Cuts what arrives into whole lines; what is left at the end is a line too. */
+export async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  let rest = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    const bytes = Buffer.concat([rest, chunk]);
+    const end = bytes.lastIndexOf(0x0a) + 1;
+    rest = bytes.subarray(end);
+    if (end > 0) yield* bytes.toString('utf8', 0, end - 1).split('\n');
+  }
+  if (rest.length > 0) yield rest.toString('utf8');
 }
 
 /** Returns the first `maxBytes` of the API's response, as text. It is for what a node answers. */
@@ -14,17 +21,10 @@ export async function rawStart(
 ): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of rawChunks(client, path, signal)) {
+  for await (const { chunk } of client.raw({ path }, { signal })) {
     chunks.push(chunk);
     bytes += chunk.length;
     if (bytes >= maxBytes) break;
   }
   return Buffer.concat(chunks, Math.min(bytes, maxBytes)).toString('utf8');
 }
-
-/** Returns the API's response for a path, as text. */
-export const rawText = (client: ControlClient, path: string, signal?: AbortSignal): Promise<string> =>
-  rawStart(client, path, Infinity, signal);
-
-export const rawJson = async <T>(client: ControlClient, path: string, signal?: AbortSignal): Promise<T> =>
-  JSON.parse(await rawText(client, path, signal)) as T;

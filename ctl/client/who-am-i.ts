@@ -1,10 +1,13 @@
+import type { SelfSubjectReview } from '../../daemon/apimachinery/types/authentication-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from './api-client.ts';
 import type { ControlClient } from './services.ts';
 
 /** Returns the name under which the server knows the caller. */
 export async function whoAmI(client: ControlClient): Promise<string> {
-  const apiVersion = 'authentication.k8s.io/v1';
-  const body = Buffer.from(JSON.stringify({ apiVersion, kind: 'SelfSubjectReview' }));
-  const request = { path: `/apis/${apiVersion}/selfsubjectreviews`, replace: false, body };
-  const review = await client.write(request);
-  return JSON.parse(review.body.toString()).status.userInfo.username;
+  const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview', metadata: {} };
+  return (
+    (await apiOf(client).create<SelfSubjectReview>(resources.selfsubjectreviews, review)).status?.userInfo?.username ??
+    ''
+  );
 }

@@ -1,5 +1,5 @@
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { GrpcError, grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { GrpcError, grpcErrorOf, grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { UsageError } from './usage-error.ts';
 
 /** The exit codes of balsactl. Listed in docs/reference/balsactl.md; scripts may rely on them. */
@@ -39,8 +39,10 @@ const rows: Partial<Record<number, { exit: number; hint?: string }>> = {
 /** A failed call whose message has the cause and the way out already. */
 export class ExplainedError extends GrpcError {}
 
+export const isExplained = (error: unknown): boolean => grpcErrorOf(error) instanceof ExplainedError;
+
 export const exitCodeOf = (error: unknown): number =>
-  (error instanceof GrpcError ? rows[error.status]?.exit : undefined) ?? exitCodes.refused;
+  rows[grpcErrorOf(error)?.status ?? grpcStatus.unknown]?.exit ?? exitCodes.refused;
 
 /** A server's message that names a command has its own way out. It decides only whether a general hint is printed too. */
 const commandText = / balsactl (volume|why) /;
@@ -51,11 +53,12 @@ function needsRoot(error: unknown): boolean {
 }
 
 /** Prints why a command failed and what to do next; returns the exit code. */
-export function explainFailure(error: unknown): number {
-  if (!(error instanceof GrpcError)) {
-    process.stderr.write(`balsactl: ${errorMessage(error)}\n`);
-    if (needsRoot(error)) process.stderr.write('hint: this user may not use that file: run the command with sudo\n');
-    return error instanceof UsageError ? exitCodes.usage : exitCodes.refused;
+export function explainFailure(failure: unknown): number {
+  const error = grpcErrorOf(failure);
+  if (error === undefined) {
+    process.stderr.write(`balsactl: ${errorMessage(failure)}\n`);
+    if (needsRoot(failure)) process.stderr.write('hint: this user may not use that file: run the command with sudo\n');
+    return failure instanceof UsageError ? exitCodes.usage : exitCodes.refused;
   }
   const row = rows[error.status] ?? { exit: exitCodes.refused };
   process.stderr.write(`balsactl: ${error.message}\n`);

@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Event } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
 import { serverTime } from '../client/server-clock.ts';
@@ -21,11 +23,9 @@ interface DescribeFlags extends OutputFlags {
 
 function eventsOf(client: ControlClient, object: KubernetesObject): Promise<readonly Event[]> {
   const { kind, metadata } = object;
-  return list<Event>(client, {
-    resource: 'events',
-    namespace: metadata?.namespace ?? '',
-    // The events of a Node, or of another cluster-scoped object, can be in any namespace.
-    allNamespaces: metadata?.namespace === undefined,
+  // The events of a Node, or of another cluster-scoped object, can be in any namespace.
+  return apiOf(client).items(resources.events, {
+    namespace: metadata?.namespace,
     fieldSelector: `involvedObject.kind=${kind},involvedObject.name=${metadata?.name}`,
   });
 }

@@ -7,7 +7,6 @@ import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { readTextFile } from '../../daemon/apimachinery/text-file.ts';
 import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/connection.ts';
 import { type ConfirmFlags, confirmLosses } from '../losses/report.ts';
 import { updateLosses } from '../losses/update.ts';
@@ -67,7 +66,7 @@ export function addEdit(program: Command): void {
           // Refused if somebody else has changed it meanwhile.
           const resourceVersion = metadata.resourceVersion;
           const changed = { ...change, metadata: { ...(change['metadata'] as object | undefined), resourceVersion } };
-          const { object } = await patch(client, reference, { type: PatchRequest_Type.MERGE, patch: changed });
+          const { object } = await patch(client, reference, changed);
           tell(flags, `${object} edited${metadata.namespace ? impliedPlace(flags) : ''}`, {
             object,
             outcome: 'edited',

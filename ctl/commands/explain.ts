@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { type JsonReader, lookupResource, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
+import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
-import { rawJson } from '../client/raw.ts';
 import { explain, explainFacts, type Schemas } from '../objects/explain.ts';
 import { type OutputFlags, outputOption, serialize } from '../output/output.ts';
 import { discoveryOf } from './namespace-flag.ts';
@@ -30,7 +30,7 @@ export function addExplain(program: Command): void {
       withServer(program, async (client) => {
         const { found, path } = await splitField(discoveryOf(client), text);
         const api = found.group === '' ? `api/${found.version}` : `apis/${found.group}/${found.version}`;
-        const { components } = await rawJson<{ components: { schemas: Schemas } }>(client, `/openapi/v3/${api}`);
+        const { components } = await apiOf(client).json<{ components: { schemas: Schemas } }>(`/openapi/v3/${api}`);
         const asked = [components.schemas, found, path, flags.recursive ?? false] as const;
         process.stdout.write(flags.output ? serialize(flags, explainFacts(...asked)) : explain(...asked));
       }),

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
+import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
-import { rawText } from '../client/raw.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { parseMoment } from '../history/times.ts';
 import { parseReference } from '../objects/objects.ts';
@@ -42,6 +42,6 @@ export function addHistory(program: Command): void {
         output: flags.output,
       };
       const { runHistory } = await import('../history/run.ts');
-      await withServer(program, (client) => runHistory((path) => rawText(client, path), request));
+      await withServer(program, (client) => runHistory(apiOf(client).text, request));
     });
 }

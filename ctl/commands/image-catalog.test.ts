@@ -1,9 +1,9 @@
 import t from 'tap';
+import { listingControl } from '../client/testing/listing-control.ts';
 import { mayStillBeImported } from './image-catalog.ts';
 
 function askNodes(...names: string[]): Promise<boolean> {
-  const chunk = Buffer.from(JSON.stringify({ items: names.map((name) => ({ metadata: { name } })) }));
-  const control = { raw: () => [{ chunk }] };
+  const control = listingControl({ nodes: names.map((name) => ({ metadata: { name } })) });
   const client = {
     async list({ node }) {
       if (node === 'down') throw new Error('no answer');

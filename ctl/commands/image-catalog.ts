@@ -2,21 +2,19 @@
 // The builds are read from the archive here, because an agent's answer to an import could name any build.
 
 import { PassThrough } from 'node:stream';
+import { isApiError } from '../../daemon/apimachinery/api-error.ts';
 import { catalogKey, importCatalog, partialImportKey } from '../../daemon/apimachinery/balsa/image-sharing.ts';
-import type { ConfigMap, Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { type ArchiveBuild, buildsInArchive } from '../../daemon/kubelet/images/archive-index.ts';
 import { readArchiveFiles } from '../../daemon/kubelet/images/import-archive.ts';
 import { fullImageName } from '../../daemon/kubelet/images/reference.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
-import { isAlreadyExists, isNotFound } from '../client/errors.ts';
-import { rawJson } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isNotFound } from '../client/errors.ts';
 import { serverTime } from '../client/server-clock.ts';
 import type { ControlClient, ImagesClient } from '../client/services.ts';
 import type { Upload } from '../cluster/image-upload.ts';
 import { ifReadable, type Loss, permanent } from '../losses/report.ts';
-import { get, patch, write } from '../objects/objects.ts';
 
-const catalog = { resource: 'configmaps', ...importCatalog };
 const listTimeoutMs = 5000;
 
 /** Takes an archive as a node does, and answers with its builds. `name`: for its one image, or empty. */
@@ -32,11 +30,11 @@ export function startArchiveScan(name: string): Upload<ArchiveBuild[]> {
 }
 
 const merge = (client: ControlClient, entries: readonly (readonly [string, string | null])[]) =>
-  patch(client, catalog, { type: PatchRequest_Type.MERGE, patch: { data: Object.fromEntries(entries) } });
+  apiOf(client).patch(resources.configmaps, importCatalog, { data: Object.fromEntries(entries) }, { type: 'merge' });
 
 async function nodesOtherThan(client: ControlClient, names: readonly string[]): Promise<string[]> {
-  const { items } = await rawJson<{ items: Node[] }>(client, '/api/v1/nodes');
-  return items.map(({ metadata }) => metadata.name ?? '').filter((name) => !names.includes(name));
+  const nodes = await apiOf(client).items(resources.nodes);
+  return nodes.map(({ metadata }) => metadata.name ?? '').filter((name) => !names.includes(name));
 }
 
 /** `isPartial`: the user chose the nodes. `reached`: the nodes that took the archive. */
@@ -61,20 +59,20 @@ export async function recordBuilds(
     await merge(client, entries);
   } catch (error) {
     if (!isNotFound(error)) throw error;
-    await write(client, 'POST', `/api/v1/namespaces/${catalog.namespace}/configmaps`, first).catch(
-      (failure: unknown) => {
-        // Another import has created the catalog meanwhile.
-        if (!isAlreadyExists(failure)) throw failure;
-        return merge(client, entries);
-      },
-    );
+    try {
+      await apiOf(client).create(resources.configmaps, first);
+    } catch (failure) {
+      // Another import has created the catalog meanwhile.
+      if (!isApiError(failure, 'AlreadyExists')) throw failure;
+      await merge(client, entries);
+    }
   }
 }
 
 /** A node that does not answer may have the import. */
 export async function mayStillBeImported(control: ControlClient, client: ImagesClient, name: string): Promise<boolean> {
-  const { items } = await rawJson<{ items: Node[] }>(control, '/api/v1/nodes');
-  const answers = items.map(({ metadata: { name: node = '' } }) =>
+  const nodes = await apiOf(control).items(resources.nodes);
+  const answers = nodes.map(({ metadata: { name: node = '' } }) =>
     client.list({ node }, { timeoutMs: listTimeoutMs }).then(
       ({ images }) => images.some((image) => image.imported && image.name === fullImageName(name)),
       () => true,
@@ -109,14 +107,11 @@ export async function lastCopyLosses(
 
 export async function forgetBuilds(client: ControlClient, name: string): Promise<void> {
   try {
-    const { data = {} } = await get<ConfigMap>(client, catalog);
+    const { data = {} } = await apiOf(client).get(resources.configmaps, importCatalog);
     const prefix = catalogKey(fullImageName(name) ?? name, '');
     const keys = Object.keys(data).filter((key) => key.startsWith(prefix));
-    if (keys.length > 0)
-      await merge(
-        client,
-        keys.map((key) => [key, null]),
-      );
+    const removals = keys.map((key) => [key, null] as const);
+    if (removals.length > 0) await merge(client, removals);
   } catch (error) {
     if (!isNotFound(error)) throw error;
   }

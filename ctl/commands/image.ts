@@ -1,13 +1,13 @@
 import { createReadStream, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { findCondition } from '../../daemon/apimachinery/conditions.ts';
-import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { ListOption } from '../../daemon/config/repeated-flags.ts';
 import { freeChunk } from '../../daemon/lib/bulk-chunks.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { type ImagesResponse, ImagesService, type NodeImage } from '../../proto/generated/balsa/control/v1/images.ts';
+import { apiOf } from '../client/api-client.ts';
 import { type ConnectionFlags, withServer, withService } from '../client/connection.ts';
-import { rawJson } from '../client/raw.ts';
 import type { ImagesClient } from '../client/services.ts';
 import { chooseUploadRoute, paced, type StartUpload } from '../cluster/image-upload.ts';
 import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
@@ -39,7 +39,7 @@ const networkNotReadyText = 'container runtime network not ready';
 /** Returns the nodes of `--node`, or else all nodes. A node that is not Ready is reported instead of waited for. */
 async function chosenNodes(program: Command, flags: ImageFlags): Promise<string[]> {
   if (flags.node !== undefined) return [...new Set(flags.node)];
-  const { items } = await withServer(program, (client) => rawJson<{ items: Node[] }>(client, '/api/v1/nodes'));
+  const { items } = await withServer(program, (client) => apiOf(client).list(resources.nodes));
   if (items.length === 0) throw new Error('the cluster has no nodes');
   return items.flatMap(({ metadata: { name = '' }, status }) => {
     const ready = findCondition(status?.conditions, 'Ready');

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/connection.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { warnOfLosses } from '../losses/report.ts';
@@ -60,8 +59,7 @@ export function addLabel(program: Command): void {
           for (const [key, value] of Object.entries(changes))
             if (flags.overwrite !== true && value !== null && present[key] !== undefined && present[key] !== value)
               throw new Error(`'${key}' already has a value (${present[key]}), and --overwrite is false`);
-          const type = PatchRequest_Type.MERGE;
-          const reply = await patch(client, reference, { type, patch: { metadata: { [field]: changes } } });
+          const reply = await patch(client, reference, { metadata: { [field]: changes } });
           warnOfLosses(replacedValues(field, present, changes));
           const place = metadata?.namespace ? impliedPlace(flags) : '';
           const absent = Object.keys(changes).filter((key) => changes[key] === null && !Object.hasOwn(present, key));

@@ -5,11 +5,13 @@ import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import type { KeptLog } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { oldestFirst } from '../objects/log-choice.ts';
-import { get, list, parseReference } from '../objects/objects.ts';
+import { get, parseReference } from '../objects/objects.ts';
 import { NoSelectorError, podSelectorOf } from '../objects/pod-choice.ts';
 import type { PodSelection } from '../objects/pod-logs.ts';
 
@@ -32,7 +34,7 @@ const stateOf = (job: Job): string =>
 
 /** Oldest first. */
 async function jobsOf(client: ControlClient, { metadata }: KubernetesObject): Promise<Job[]> {
-  const jobs = await list<Job>(client, { resource: 'jobs.batch', namespace: metadata?.namespace ?? '' });
+  const jobs = await apiOf(client).items(resources.jobs, { namespace: metadata?.namespace });
   return oldestFirst(jobs.filter((job) => controllerOf(job)?.uid === metadata?.uid));
 }
 
@@ -41,7 +43,7 @@ async function podsOfCronJob(client: ControlClient, cronJob: KubernetesObject): 
   const { name, namespace = '' } = cronJob.metadata ?? {};
   const jobs = await jobsOf(client, cronJob).catch((error: unknown) => {
     // The logs that the nodes have kept need no right to list Jobs.
-    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
+    if (!isForbidden(error)) throw error;
     throw new NoSelectorError(`you may not list the Jobs of cronjob/${name}: name a Job or a pod`);
   });
   const newest = jobs.at(-1);

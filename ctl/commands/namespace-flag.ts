@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { type JsonReader, lookupResource } from '../../daemon/rpc/resource-lookup.ts';
+import { apiOf } from '../client/api-client.ts';
 import { type ConnectionFlags, kubeconfigOf } from '../client/connection.ts';
-import { rawText } from '../client/raw.ts';
 import type { ControlClient } from '../client/services.ts';
 import { inNamespace } from '../objects/objects.ts';
 
@@ -40,8 +40,7 @@ export function discoveryOf(client: ControlClient): JsonReader {
   const answers = new Map<string, Promise<string>>();
   return {
     async json({ path }) {
-      const answer = answers.get(path) ?? rawText(client, path);
-      answers.set(path, answer);
+      const answer = answers.getOrInsertComputed(path, apiOf(client).text);
       return { status: 200, value: JSON.parse(await answer) };
     },
   };

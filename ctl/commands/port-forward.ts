@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { Command } from 'commander';
-import type { Service } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { EndpointSlice } from '../../daemon/apimachinery/types/discovery-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { hostPort } from '../../daemon/lib/host-port.ts';
 import type { PortForwardRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { get, list, parseReference } from '../objects/objects.ts';
+import { parseReference } from '../objects/objects.ts';
 import { choosePod } from '../objects/pod-choice.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { NamespaceOption } from './namespace-flag.ts';
@@ -59,13 +59,14 @@ async function targetOf(client: ControlClient, reference: string, namespace: str
   const { resource, name } = parseReference(reference.includes('/') ? reference : `pod/${reference}`, undefined, '');
   if (!/^(svc|services?)$/i.test(resource))
     return { namespace, pod: await choosePod(client, reference, namespace), port };
-  const service = await get<Service>(client, { resource: 'services', namespace, name });
+  const api = apiOf(client);
+  const service = await api.get(resources.services, { namespace: namespace || 'default', name });
   const ports = service.spec?.ports ?? [];
   const wanted = ports.find((each) => each.port === port);
   if (wanted === undefined)
     throw new Error(`service ${name} has no port ${port}, but ${ports.map((each) => each.port).join(', ') || 'none'}`);
-  const labelSelector = `kubernetes.io/service-name=${name}`;
-  for (const slice of await list<EndpointSlice>(client, { resource: 'endpointslices', namespace, labelSelector })) {
+  const ofService = { namespace: service.metadata.namespace, labelSelector: `kubernetes.io/service-name=${name}` };
+  for (const slice of await api.items(resources.endpointslices, ofService)) {
     const found = slice.ports?.find((each) => (each.name ?? '') === (wanted.name ?? ''))?.port;
     const pod = slice.endpoints?.find((each) => each.conditions?.ready !== false)?.targetRef?.name;
     if (found !== undefined && pod !== undefined) return { namespace, pod, port: found };

@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import type { DaemonSet, Deployment, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import { endsWithin } from '../../daemon/lib/bounded-wait.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
@@ -90,10 +89,7 @@ const setPaused =
     if ((deployment.spec.paused ?? false) === paused)
       throw new Error(`deployments.apps "${reference.name}" is ${paused ? 'already' : 'not'} paused`);
     if (!paused) warnOfLosses(await rolloutLosses(client, reference));
-    const { object } = await patch(client, reference, {
-      type: PatchRequest_Type.MERGE,
-      patch: { spec: { paused: paused || null } },
-    });
+    const { object } = await patch(client, reference, { spec: { paused: paused || null } });
     tell(flags, `${object} ${done}${impliedPlace(flags)}`, { object, outcome: done });
   };
 

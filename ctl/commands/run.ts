@@ -1,12 +1,14 @@
 import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { get, watch } from '../objects/objects.ts';
+import { ifReadable } from '../losses/report.ts';
+import { watch } from '../objects/objects.ts';
 import { chunksOf } from '../objects/pod-logs.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { runSession } from './exec.ts';
@@ -50,11 +52,8 @@ function podOf(name: string, command: readonly string[], flags: RunFlags): Pod {
 async function create(client: ControlClient, pod: Pod, namespace: string): Promise<void> {
   const exists = new Error(`pods "${pod.metadata.name}" already exists: choose another name, or delete it first`);
   // Applying would change the image of an existing pod.
-  await get(client, { resource: 'pods', namespace, name: pod.metadata.name ?? '' }).then(
-    () => Promise.reject(exists),
-    (error: unknown) =>
-      hasStatus(error, grpcStatus.notFound, grpcStatus.permissionDenied) ? undefined : Promise.reject(error),
-  );
+  const key = { namespace: namespace || 'default', name: pod.metadata.name ?? '' };
+  if (await ifReadable(apiOf(client).get(resources.pods, key))) throw exists;
   const request = { documents: JSON.stringify(pod), namespace, dryRun: false, force: false };
   for await (const reply of client.apply(request)) {
     if (reply.outcome === ApplyResponse_Outcome.REFUSED) throw new Error(reply.error);

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { withServer } from '../client/connection.ts';
+import { linesOf } from '../client/raw.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
-import { linesOf } from '../objects/pod-logs.ts';
 import { type Colour, coloured, paint } from '../output/colours.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';

@@ -1,17 +1,10 @@
 import type { Command } from 'commander';
 import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
-import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
-import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
-import { rawJson } from '../client/raw.ts';
-import { list, noneFound } from '../objects/objects.ts';
-import {
-  type Consumption,
-  consumptionOf,
-  metricsApi,
-  type NodeMetrics,
-  type PodMetrics,
-} from '../objects/resource-metrics.ts';
+import { noneFound } from '../objects/objects.ts';
+import { type Consumption, consumptionOf, nodeMetrics, podMetrics } from '../objects/resource-metrics.ts';
 import { formatColumns } from '../output/columns.ts';
 import { outputOption, serialize } from '../output/output.ts';
 import { NamespaceOption } from './namespace-flag.ts';
@@ -31,12 +24,10 @@ export function addTop(program: Command): void {
     .addOption(outputOption())
     .action((flags: { output?: string }) => {
       return withServer(program, async (client) => {
-        const [nodes, measured] = await Promise.all([
-          list<Node>(client, { resource: 'nodes' }),
-          rawJson<ObjectList<NodeMetrics>>(client, `${metricsApi}/nodes`),
-        ]);
+        const api = apiOf(client);
+        const [nodes, measured] = await Promise.all([api.items(resources.nodes), api.items(nodeMetrics)]);
         const allocatable = new Map(nodes.map(({ metadata, status }) => [metadata.name, status?.allocatable ?? {}]));
-        const rows = measured.items
+        const rows = measured
           .map(({ metadata: { name }, usage }) => ({
             name,
             ...consumptionOf([usage]),
@@ -68,8 +59,7 @@ export function addTop(program: Command): void {
     .action((flags: { namespace?: string; allNamespaces?: boolean; output?: string }) => {
       return withServer(program, async (client) => {
         const all = flags.allNamespaces ?? false;
-        const namespace = all ? '' : `/namespaces/${encodeURIComponent(flags.namespace ?? 'default')}`;
-        const { items } = await rawJson<ObjectList<PodMetrics>>(client, `${metricsApi}${namespace}/pods`);
+        const items = await apiOf(client).items(podMetrics, all ? {} : { namespace: flags.namespace || 'default' });
         const rows = items
           .map(({ metadata: { namespace, name }, containers }) => ({
             namespace,

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
-import { rawText } from '../client/raw.ts';
 import { parseReference } from '../objects/objects.ts';
 import { type OutputFlags, outputOption, serialize } from '../output/output.ts';
 import { NamespaceOption } from './namespace-flag.ts';
@@ -18,7 +18,7 @@ export function addTrace(program: Command): void {
         import('../trace/trace.ts'),
         import('../trace/format.ts'),
       ]);
-      const trace = await withServer(program, (client) => traceObject((path) => rawText(client, path), reference));
+      const trace = await withServer(program, (client) => traceObject(apiOf(client), reference));
       process.stdout.write(flags.output ? serialize(flags, trace) : formatTrace(trace));
     });
 }

@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { withServer } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
-import { get, type ObjectReference, parseReference } from '../objects/objects.ts';
+import { type ObjectReference, parseReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
 import { type OutputFlags, outputOption, serialize } from '../output/output.ts';
 import type { Explanation } from '../why/explanation.ts';
@@ -22,7 +24,7 @@ interface WhyFlags extends OutputFlags {
 async function clientPod(client: ControlClient, text: string, home: string): Promise<Pod> {
   const [, namespace = home, name] = /^(?:pods?\/|([^/]+)\/)?([^/]+)$/.exec(text) ?? [];
   if (name === undefined) throw new UsageError(`--from ${text}: expected a pod, as in web-0 or shop/web-0`);
-  const pod = await get<Pod>(client, { resource: 'pods', namespace, name });
+  const pod = await apiOf(client).get(resources.pods, { namespace: namespace || 'default', name });
   if (!pod.status?.podIP) throw new Error(`--from ${text}: the pod has no address, so ask first why it does not run`);
   return pod;
 }

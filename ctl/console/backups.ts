@@ -1,6 +1,5 @@
 // Lists, creates and restores the backups of a PersistentVolumeClaim. The server checks the user's rights.
 
-import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type {
   ListBackupsResponse,
@@ -8,12 +7,12 @@ import type {
   VolumeBackup,
 } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { rawJson } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isNotFound } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import type { BackupClients } from '../volumes/backup.ts';
 import { describeStep } from '../volumes/follow.ts';
 import { callRestore } from '../volumes/restore-requests.ts';
-import { isNotFound } from './failure.ts';
 import type { Located } from './parameters.ts';
 import type { BackupList, BackupView, OperationView, RestoreReview, StartedOperations } from './protocol.ts';
 
@@ -88,8 +87,8 @@ function restore(
  * Throws if the claim was recreated under the same name. Backups.Restore has no UID precondition, so the
  * console compares the UID.
  */
-async function requireSameClaim({ control }: ConsoleClients, { path }: Located, uid: string): Promise<void> {
-  if ((await rawJson<KubernetesObject>(control, path)).metadata?.uid !== uid)
+async function requireSameClaim({ control }: ConsoleClients, claim: Located, uid: string): Promise<void> {
+  if ((await apiOf(control).get(claim.resource, claim)).metadata?.uid !== uid)
     throw new Error('Not restored: another claim has taken its name. Cancel, and look at the new one first.');
 }
 

@@ -77,11 +77,11 @@ export function callsOf(clients: ConsoleClients & { readonly nodes: NodesClient 
     history: onObject((object, { reveal, withStatus }) =>
       changesOf(client, object, { showSecrets: reveal === true, withoutStatus: withStatus !== true }),
     ),
-    reviewEdit: onObject(({ path }, parameters) =>
-      reviewEdit(client, path, editIn(parameters), parameters['reveal'] === true),
+    reviewEdit: onObject((object, parameters) =>
+      reviewEdit(client, object, editIn(parameters), parameters['reveal'] === true),
     ),
-    edit: onObject(async ({ path }, parameters) => ({
-      done: await saveEdit(client, path, editIn(parameters), textIn(parameters, 'precondition')),
+    edit: onObject(async (object, parameters) => ({
+      done: await saveEdit(client, object, editIn(parameters), textIn(parameters, 'precondition')),
     })),
     reviewUndo: onObject(({ reference }, parameters) =>
       undos.review(reference, 'revision' in parameters ? wholeNumberIn(parameters, 'revision') : undefined),

@@ -1,5 +1,5 @@
 import { humanDuration } from '../../daemon/apimachinery/duration.ts';
-import { rawText } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { diffLines, type FieldChange, type HistoryOptions, readHistory } from '../history/index.ts';
 import type { Located } from './parameters.ts';
@@ -20,7 +20,7 @@ export async function changesOf(
   { kind, path }: Located,
   options: HistoryOptions,
 ): Promise<Calls['history']['reply']> {
-  const { changes, since, now, more, warnings } = await readHistory((url) => rawText(client, url), path, options);
+  const { changes, since, now, more, warnings } = await readHistory(apiOf(client).text, path, options);
   const reach = more
     ? `These are the last ${changes.length} changes; balsactl history shows more.`
     : `The history reaches back ${humanDuration(Date.parse(now) - Date.parse(since))}.`;

@@ -1,15 +1,15 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import type { WebSocket } from 'ws';
-import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
 import { repeat } from '../../daemon/lib/periodic.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { rawJson } from '../client/raw.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
-import { consumptionOf, metricsApi, type NodeMetrics } from '../objects/resource-metrics.ts';
+import { consumptionOf, nodeMetrics } from '../objects/resource-metrics.ts';
 import { acceptsConnection } from '../why/index.ts';
 import { diagnosedKinds, findProblems } from './diagnosis.ts';
-import { failureText, isForbidden } from './failure.ts';
+import { failureText } from './failure.ts';
 import { resourceOf } from './kinds.ts';
 import { Mirror } from './mirror.ts';
 import { PortProbes } from './port-probes.ts';
@@ -165,7 +165,7 @@ export class ClusterView {
   async #measure(): Promise<void> {
     const { client, stopped } = this.#options;
     try {
-      const { items } = await rawJson<ObjectList<NodeMetrics>>(client, `${metricsApi}/nodes`, stopped);
+      const items = await apiOf(client, { signal: stopped }).items(nodeMetrics);
       const time = Math.round(Date.now() / 1000);
       const nodes = items.map(({ metadata, usage }) => {
         const { cpu, memory } = consumptionOf([usage]);

@@ -4,18 +4,19 @@ import { X509Certificate } from 'node:crypto';
 import { usageHistoryShape } from '../../daemon/apimachinery/balsa/usage-history.ts';
 import { isControlledBy } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Event, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../daemon/apimachinery/types/networking-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { failureOf, isComplete } from '../../daemon/health/rules/workloads.ts';
 import { inTurns } from '../../daemon/lib/in-turns.ts';
-import { rawText } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
+import { unlessForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { readKubeletReport } from '../cluster/kubelet-report.ts';
 import { inOrder, lastSeen } from '../objects/event-rows.ts';
 import { describeKeptLog, isLogOf, linesOfKeptLog, readKeptLogs } from '../objects/kept-logs.ts';
-import { get, list } from '../objects/objects.ts';
-import { failureText, isForbidden } from './failure.ts';
+import { get } from '../objects/objects.ts';
+import { failureText } from './failure.ts';
 import { qualifiedKind } from './kinds.ts';
 import { shownLine } from './logs.ts';
 import type { Located } from './parameters.ts';
@@ -31,7 +32,7 @@ const maxTextLength = 1024;
 /** Newest first. */
 export async function runsOf(client: ControlClient, { reference, namespace }: Located): Reply<'runs'> {
   const cronJob = await get<KubernetesObject>(client, reference);
-  const jobs = (await list<Job>(client, { resource: 'jobs', namespace })).filter((job) => isControlledBy(job, cronJob));
+  const jobs = (await apiOf(client).items(resources.jobs, { namespace })).filter((job) => isControlledBy(job, cronJob));
   const runs = jobs.map((job) => {
     const failure = failureOf(job);
     const [health, state] = failure
@@ -57,7 +58,7 @@ export async function certificatesOf(client: ControlClient, { reference, namespa
     hosts.join(', '),
     name ?? '',
     name
-      ? await get<Secret>(client, { resource: 'secrets', namespace, name }).then(describeCertificate).catch(failureText)
+      ? await apiOf(client).get(resources.secrets, { namespace, name }).then(describeCertificate).catch(failureText)
       : 'the default certificate',
   ]);
   return { rows: await Promise.all(rows) };
@@ -68,10 +69,7 @@ export async function keptLogsOf(
   { reference, namespace, kind, name }: Located,
 ): Reply<'keptLogs'> {
   const object = kind === 'Pod' ? { kind, metadata: { name } } : await get<KubernetesObject>(client, reference);
-  const { logs } = await readKeptLogs(client, namespace, kind === 'Pod' ? name : '').catch((error: unknown) => {
-    if (isForbidden(error)) return { logs: [] };
-    throw error;
-  });
+  const { logs = [] } = (await unlessForbidden(readKeptLogs(client, namespace, kind === 'Pod' ? name : ''))) ?? {};
   const own = logs.filter((log) => isLogOf(object, log)).slice(0, maxKeptLogs);
   return { logs: own.map((log) => ({ heading: describeKeptLog(log), lines: linesOfKeptLog(log).map(shownLine) })) };
 }
@@ -87,11 +85,7 @@ export function objectOfEvent({
 
 /** The newest Warning event of each object and reason. Namespaces take turns, because an event's writer chooses its time. */
 export async function recentWarnings(client: ControlClient): Reply<'warnings'> {
-  const text = await rawText(client, '/api/v1/events?fieldSelector=type%3DWarning').catch((error: unknown) => {
-    if (isForbidden(error)) return '{}';
-    throw error;
-  });
-  const { items = [] }: { items?: Event[] } = JSON.parse(text);
+  const items = (await unlessForbidden(apiOf(client).items(resources.events, { fieldSelector: 'type=Warning' }))) ?? [];
   const keyOf = (event: Event): string => `${objectOfEvent(event)} ${event.reason}`;
   const newest = new Map(inOrder(items).map((event) => [keyOf(event), event]));
   const shown = inTurns(inOrder([...newest.values()]).toReversed(), ({ metadata }) => metadata.namespace);

@@ -1,6 +1,6 @@
 import type { Resource } from '../../daemon/apimachinery/resource.ts';
 import type { APIGroupList, APIResourceList } from '../../daemon/apimachinery/types/meta-v1.ts';
-import { rawJson } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { failureText } from './failure.ts';
 import { findResource, qualifiedKind } from './kinds.ts';
@@ -13,7 +13,8 @@ type Served = Resource & { readonly shortNames: readonly string[] };
 
 async function servedAt(client: ControlClient, group: string, version: string): Promise<Served[]> {
   const path = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
-  const { resources } = await rawJson<APIResourceList>(client, path, AbortSignal.timeout(discoveryTimeoutMs));
+  const signal = AbortSignal.timeout(discoveryTimeoutMs);
+  const { resources } = await apiOf(client, { signal }).json<APIResourceList>(path);
   return resources
     .filter(({ name, verbs }) => !name.includes('/') && verbs.includes('list'))
     .map(({ name: resource, kind, namespaced, shortNames = [] }) => ({
@@ -34,7 +35,7 @@ async function discover(
   client: ControlClient,
   onlyGroup?: string,
 ): Promise<{ served: Map<string, Served>; failures: string[] }> {
-  const { groups } = await rawJson<APIGroupList>(client, '/apis');
+  const { groups } = await apiOf(client).json<APIGroupList>('/apis');
   const failures: string[] = [];
   const lists = [{ name: '', versions: [{ version: 'v1' }] }, ...groups]
     .filter(({ name }) => onlyGroup === undefined || name === onlyGroup)

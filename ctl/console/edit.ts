@@ -1,17 +1,18 @@
 import { createHmac, randomBytes } from 'node:crypto';
-import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
+import { stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { equalJson } from '../../daemon/apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Secret } from '../../daemon/apimachinery/types/core-v1.ts';
 import { readSingleMap } from '../../daemon/apimachinery/yaml-reader.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { rawText } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { fieldChanges } from '../history/index.ts';
 import { textOfLoss } from '../losses/report.ts';
 import { updateLosses } from '../losses/update.ts';
-import { typedName, write } from '../objects/objects.ts';
+import { typedName } from '../objects/objects.ts';
 import { diffText, isOfStatus } from './changes.ts';
+import type { Located } from './parameters.ts';
 import type { Edit, Review } from './protocol.ts';
 import { isSecret, refusePlaceholders } from './secrets.ts';
 import { threeWayMerge } from './three-way-merge.ts';
@@ -75,17 +76,18 @@ function planEdit(edit: Edit, current: KubernetesObject): Plan {
 /** Makes the edit in the object as it is now. Without a precondition this is a dry run. */
 async function writeEdit(
   client: ControlClient,
-  path: string,
+  target: Located,
   edit: Edit,
   precondition?: string,
 ): Promise<Plan & { stored: KubernetesObject }> {
-  const query = `fieldManager=balsactl&fieldValidation=Strict${precondition === undefined ? '&dryRun=All' : ''}`;
+  const api = apiOf(client, { isExact: true });
+  const options = { fieldManager: 'balsactl', fieldValidation: 'Strict', dryRun: precondition === undefined } as const;
   for (let attempt = 1; ; attempt++) {
-    const plan = planEdit(edit, parseExact(await rawText(client, path)) as KubernetesObject);
+    const plan = planEdit(edit, await api.get(target.resource, target));
     if (precondition !== undefined && precondition !== plan.precondition)
       throw new Error('Not saved: the object changed after your review. Check the new diff, and save again.');
     try {
-      return { ...plan, stored: await write(client, 'PUT', `${path}?${query}`, plan.wanted) };
+      return { ...plan, stored: await api.update(target.resource, plan.wanted, options) };
     } catch (error) {
       if (!hasStatus(error, grpcStatus.aborted) || attempt === maxAttempts) throw error;
     }
@@ -93,8 +95,8 @@ async function writeEdit(
 }
 
 /** The diff is that of a dry run, so it has the server's defaults and what admission changes. */
-export async function reviewEdit(client: ControlClient, path: string, edit: Edit, reveal: boolean): Promise<Review> {
-  const { current, wanted, stored, warnings, precondition } = await writeEdit(client, path, edit);
+export async function reviewEdit(client: ControlClient, target: Located, edit: Edit, reveal: boolean): Promise<Review> {
+  const { current, wanted, stored, warnings, precondition } = await writeEdit(client, target, edit);
   const asked = fieldChanges(current, wanted);
   const made = fieldChanges(current, stored);
   const [asksStatus, makesStatus] = [asked, made].map((diff) => diff.some(isOfStatus));
@@ -110,7 +112,7 @@ export async function reviewEdit(client: ControlClient, path: string, edit: Edit
 
 export const saveEdit = async (
   client: ControlClient,
-  path: string,
+  target: Located,
   edit: Edit,
   precondition: string,
-): Promise<string> => `${typedName((await writeEdit(client, path, edit, precondition)).stored)} edited`;
+): Promise<string> => `${typedName((await writeEdit(client, target, edit, precondition)).stored)} edited`;

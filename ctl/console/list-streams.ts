@@ -1,16 +1,16 @@
 import type { WebSocket } from 'ws';
-import type { ObjectList } from '../../daemon/apimachinery/resource.ts';
 import type { Table } from '../../daemon/apimachinery/table.ts';
 import { sleepUnlessAborted } from '../../daemon/lib/bounded-wait.ts';
 import { repeat } from '../../daemon/lib/periodic.ts';
 import { GetRequest_Format } from '../../proto/generated/balsa/control/v1/control.ts';
-import { rawJson } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { get } from '../objects/objects.ts';
-import { consumptionOf, metricsApi, type PodMetrics } from '../objects/resource-metrics.ts';
+import { consumptionOf, type PodMetrics, podMetrics } from '../objects/resource-metrics.ts';
 import type { ClusterViewOptions } from './cluster-view.ts';
 import { resolveKind } from './discovery.ts';
-import { failureText, isForbidden, isNotFound } from './failure.ts';
+import { failureText } from './failure.ts';
 import type { StreamHandler } from './http-server.ts';
 import { resourceName } from './kinds.ts';
 import { textIn } from './parameters.ts';
@@ -116,11 +116,9 @@ export const streamUsage =
   (client: ControlClient, scope: Scope): StreamHandler =>
   async (socket, parameters, closed) => {
     const [chosen, name] = [textIn(parameters, 'namespace'), textIn(parameters, 'name')];
-    const read = async (namespace: string): Promise<readonly PodMetrics[]> => {
-      const path = `${metricsApi}${namespace && `/namespaces/${encodeURIComponent(namespace)}`}/pods`;
-      if (name === '') return (await rawJson<ObjectList<PodMetrics>>(client, path, closed)).items;
-      return [await rawJson<PodMetrics>(client, `${path}/${encodeURIComponent(name)}`, closed)];
-    };
+    const api = apiOf(client, { signal: closed });
+    const read = async (namespace: string): Promise<readonly PodMetrics[]> =>
+      name === '' ? api.items(podMetrics, { namespace }) : [await api.get(podMetrics, { namespace, name })];
     await poll(socket, usageIntervalMs, closed, async (): Promise<Streams['usage']['message']> => {
       const time = Math.round(Date.now() / 1000);
       try {

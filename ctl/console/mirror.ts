@@ -4,14 +4,13 @@ import {
   type ObjectList,
   type Resource,
 } from '../../daemon/apimachinery/resource.ts';
-import type { WatchEvent } from '../../daemon/client/api-client.ts';
+import type { ListOptions, WatchEvent } from '../../daemon/client/api-client.ts';
 import { listAndWatch, type Retry } from '../../daemon/client/list-and-watch.ts';
-import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
 import { systemClock } from '../../daemon/lib/clock.ts';
-import { rawChunks, rawJson } from '../client/raw.ts';
+import { apiOf, type ControlApi } from '../client/api-client.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
-import { linesOf } from '../objects/pod-logs.ts';
-import { failureText, isForbidden, isNotFound } from './failure.ts';
+import { failureText } from './failure.ts';
 
 export interface MirrorOptions {
   /** Tried in order until one is not forbidden; undefined stands for all namespaces. */
@@ -40,12 +39,12 @@ export class Mirror<T extends KubernetesObject = KubernetesObject> {
   namespace: string | undefined;
   /** Grows with every change of the above. */
   version = 0;
-  readonly #client: ControlClient;
+  readonly #api: ControlApi;
   readonly #options: MirrorOptions;
 
   constructor(client: ControlClient, resource: Resource<T>, options: MirrorOptions) {
     this.resource = resource;
-    this.#client = client;
+    this.#api = apiOf(client, { signal: options.signal });
     this.#options = options;
     void listAndWatch<T>({
       list: () => this.#listFirstAllowed(),
@@ -80,11 +79,6 @@ export class Mirror<T extends KubernetesObject = KubernetesObject> {
     this.version++;
   }
 
-  #path(namespace: string | undefined, query: Record<string, string | number | boolean | undefined>): string {
-    const { fieldSelector } = this.#options;
-    return resourcePath(this.resource, { namespace }) + queryString({ fieldSelector, ...query });
-  }
-
   #slim(object: T): T {
     const writes = object.metadata?.managedFields;
     delete object.metadata?.managedFields;
@@ -108,11 +102,12 @@ export class Mirror<T extends KubernetesObject = KubernetesObject> {
 
   /** Returns the resource version to watch from. */
   async #list(namespace: string | undefined): Promise<string> {
+    const { fieldSelector } = this.#options;
     const objects = new Map<string, T>();
     let page: ObjectList<T> | undefined;
     do {
-      const path = this.#path(namespace, { limit: pageSize, continue: page?.metadata.continue });
-      page = await rawJson<ObjectList<T>>(this.#client, path, this.#options.signal);
+      const range: ListOptions = { limit: pageSize, continue: page?.metadata.continue };
+      page = await this.#api.list(this.resource, { namespace, fieldSelector, ...range });
       for (const item of page.items) objects.set(keyOf(item), this.#slim(item));
     } while (page.metadata.continue);
     this.objects = objects;
@@ -121,8 +116,8 @@ export class Mirror<T extends KubernetesObject = KubernetesObject> {
     return page.metadata.resourceVersion ?? '';
   }
 
-  async *#watch(resourceVersion: string): AsyncGenerator<WatchEvent<T>> {
-    const path = this.#path(this.namespace, { watch: true, resourceVersion, allowWatchBookmarks: true });
-    for await (const line of linesOf(rawChunks(this.#client, path, this.#options.signal))) yield JSON.parse(line);
+  #watch(resourceVersion: string): AsyncIterable<WatchEvent<T>> {
+    const selection = { namespace: this.namespace, fieldSelector: this.#options.fieldSelector };
+    return this.#api.watch(this.resource, { ...selection, resourceVersion, allowWatchBookmarks: true });
   }
 }

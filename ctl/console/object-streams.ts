@@ -1,12 +1,11 @@
 import type { WebSocket } from 'ws';
-import { parseExact } from '../../daemon/apimachinery/exact-json.ts';
-import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { events } from '../../daemon/apimachinery/types/resources.ts';
 import { repeat } from '../../daemon/lib/periodic.ts';
-import { rawText } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { inOrder, lastSeen } from '../objects/event-rows.ts';
-import { failureText, isForbidden, isNotFound } from './failure.ts';
+import { failureText } from './failure.ts';
 import type { StreamHandler } from './http-server.ts';
 import { Mirror } from './mirror.ts';
 import { viewOf } from './object-view.ts';
@@ -32,14 +31,14 @@ function follow(socket: WebSocket, mirror: Mirror, closed: AbortSignal, read: ()
 export const streamObject =
   (client: ControlClient): StreamHandler =>
   async (socket, parameters, signal) => {
-    const { resource, path, namespace, name } = await locate(client, parameters);
+    const { resource, namespace, name } = await locate(client, parameters);
     const fieldSelector = `metadata.name=${selectorValue(name)}`;
     const mirror = new Mirror(client, resource, { namespaces: [namespace], fieldSelector, signal });
     let last: ObjectView | undefined;
     // The watch only says when to read: `get` may be the user's only right, and large integers have to stay exact.
     await follow(socket, mirror, signal, async (): Promise<Streams['object']['message']> => {
       try {
-        const object = parseExact(await rawText(client, path, signal)) as KubernetesObject;
+        const object = await apiOf(client, { signal, isExact: true }).get(resource, { namespace, name });
         last = viewOf(object, parameters['reveal'] === 'true');
         return { object: last };
       } catch (error) {

@@ -7,13 +7,13 @@ import { NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { VolumesService } from '../../proto/generated/balsa/control/v1/volumes.ts';
 import { type ConnectionFlags, clientBeside, connect, kubeconfigOf } from '../client/connection.ts';
 import { credentialsOf, type UserCredentials } from '../client/credentials/user-credentials.ts';
+import { unlessForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { whoAmI } from '../client/who-am-i.ts';
 import { Access, tokenMinutes } from './access.ts';
 import { browserProgram, openBrowser } from './browser.ts';
 import { callsOf } from './calls.ts';
 import { ClusterView } from './cluster-view.ts';
-import { isForbidden } from './failure.ts';
 import { startHttpServer } from './http-server.ts';
 import { streamList, streamUsage } from './list-streams.ts';
 import { streamLogs } from './logs.ts';
@@ -86,9 +86,7 @@ export async function runConsole(flags: ConnectionFlags, { port, namespace, open
   const stopped = new AbortController();
   try {
     // A wrong address or credential is reported here, as by any other command.
-    await client.status({ withoutWorkloads: true }).catch((error: unknown) => {
-      if (!isForbidden(error)) throw error;
-    });
+    await unlessForbidden(client.status({ withoutWorkloads: true }));
     const scope = { only: namespace, fallback: context.namespace ?? 'default' };
     const user = await nameOf(credentialsOf(kubeconfigOf(flags)), client);
     const identity = { user, server: new URL(context.server).host };

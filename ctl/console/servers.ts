@@ -6,11 +6,12 @@ import { routeRules } from '../../daemon/health/rules/routes.ts';
 import { podRule, workloadRules } from '../../daemon/health/rules/workloads.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
+import { isForbidden } from '../client/errors.ts';
 import { serverTime } from '../client/server-clock.ts';
 import type { ControlClient } from '../client/services.ts';
 import { askMembers, roleOf } from '../cluster/member-status.ts';
 import { formatBytes } from '../output/columns.ts';
-import { failureText, isForbidden } from './failure.ts';
+import { failureText } from './failure.ts';
 import type { Servers } from './protocol.ts';
 
 const statusTimeoutMs = 8000;

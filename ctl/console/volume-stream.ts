@@ -1,11 +1,13 @@
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { isMissing, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import type { ReplicationState } from '../../daemon/volumes/replication/rules/health.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
-import { list } from '../objects/objects.ts';
 import { replicatedAmong } from '../volumes/replication.ts';
-import { failureText, isForbidden } from './failure.ts';
+import { failureText } from './failure.ts';
 import type { StreamHandler } from './http-server.ts';
 import { poll, usageIntervalMs } from './list-streams.ts';
 import { textIn } from './parameters.ts';
@@ -31,7 +33,7 @@ const healthOf: Readonly<Record<ReplicationState, Health>> = {
 };
 
 async function read(client: ControlClient, only: string): Promise<Message> {
-  const all = await list<PersistentVolume>(client, { resource: 'persistentvolumes' });
+  const all = await apiOf(client).items(resources.persistentvolumes);
   const wanted = all.flatMap((volume) => {
     const [local, ids] = [localPathOf(volume), idsOf(volume)];
     return local && (only === '' || ids.includes(only)) ? [{ ...local, ids, isThere: !isMissing(volume) }] : [];

@@ -5,10 +5,11 @@ import {
   mayHaveOtherPolicyEngine,
 } from '../../daemon/apimachinery/balsa/dns-egress.ts';
 import type { NetworkPolicy } from '../../daemon/apimachinery/types/networking-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { isDisabled } from '../../daemon/config/parts.ts';
 import { readNetworkRecord } from '../../daemon/network/network-record.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { list } from '../objects/objects.ts';
 import { some } from '../output/words.ts';
 import { askCluster, uncheckedFinding } from './ask-cluster.ts';
 import type { Finding } from './checks.ts';
@@ -33,10 +34,7 @@ export async function examineDnsEgress(
   if (node === undefined || isDisabled(node, 'dns') || !mayHaveOtherPolicyEngine(node.disable)) return [];
 
   const findings = await askCluster(flags, dataDir, async (client) => [
-    judgeDnsEgress(
-      await list<NetworkPolicy>(client, { resource: 'networkpolicies.networking.k8s.io', allNamespaces: true }),
-      node.clusterDns,
-    ),
+    judgeDnsEgress(await apiOf(client).items(resources.networkpolicies), node.clusterDns),
   ]);
   return typeof findings === 'string' ? [uncheckedFinding(check, findings)] : findings;
 }

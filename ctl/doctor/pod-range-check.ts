@@ -1,11 +1,12 @@
 // Names the pods to which another network gave an address outside `--pod-cidr`, as Calico's default pool does. The proxy
 // masquerades their requests to Services, so a NetworkPolicy sees the node's address and blocks them.
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { isDisabled } from '../../daemon/config/parts.ts';
 import { cidrsContain } from '../../daemon/lib/ip.ts';
 import { readNetworkRecord } from '../../daemon/network/network-record.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
-import { list } from '../objects/objects.ts';
 import { some } from '../output/words.ts';
 import { askCluster, uncheckedFinding } from './ask-cluster.ts';
 import type { Finding } from './checks.ts';
@@ -36,9 +37,9 @@ export async function examinePodRange(
   const node = await readNetworkRecord(runDir);
   if (node?.proxyMode === undefined || !isDisabled(node, 'network')) return [];
 
-  const running = { resource: 'pods', allNamespaces: true, fieldSelector: 'status.phase=Running' };
+  const running = { fieldSelector: 'status.phase=Running' };
   const findings = await askCluster(flags, dataDir, async (client) => [
-    judgePodRange(await list<Pod>(client, running), node.podCidrs),
+    judgePodRange(await apiOf(client).items(resources.pods, running), node.podCidrs),
   ]);
   return typeof findings === 'string' ? [uncheckedFinding(check, findings)] : findings;
 }

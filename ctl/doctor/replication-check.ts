@@ -4,18 +4,17 @@ import { existsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { release } from 'node:os';
 import { join } from 'node:path';
-import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
-import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { whyHostHoldsNoCopy, whyWritesNeedFlushes } from '../../daemon/volumes/entries/node/for-doctor.ts';
 import {
   replicatesVolumes,
   whyClusterCannotReplicate,
   whyReplicasAreRefused,
 } from '../../daemon/volumes/replication/rules/placement.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
 import { fewServersCaveat } from '../losses/few-servers.ts';
-import { list } from '../objects/objects.ts';
 import { askCluster } from './ask-cluster.ts';
 import type { Finding } from './checks.ts';
 
@@ -33,10 +32,10 @@ const warning = (found: string, advice: string): Finding => ({
 
 /** Returns nothing unless a class asks for replicas. */
 async function examineCluster(client: ControlClient): Promise<Finding[]> {
-  const classes = (await list<StorageClass>(client, { resource: 'storageclasses' })).filter(replicatesVolumes);
+  const classes = (await apiOf(client).items(resources.storageclasses)).filter(replicatesVolumes);
   if (classes.length === 0) return [];
 
-  const nodes = await list<Node>(client, { resource: 'nodes' });
+  const nodes = await apiOf(client).items(resources.nodes);
   const findings = classes.map((storageClass) => {
     const subject = `StorageClass ${storageClass.metadata.name}`;
     const lack = whyReplicasAreRefused(storageClass) ?? whyClusterCannotReplicate(nodes, storageClass);

@@ -1,17 +1,16 @@
 // Keeps the pods of a granted namespace off the nodes and from displacing others, with a label and a quota that the
 // roles `edit` and `admin` cannot change. Both outlast the grant, as the tokens that its user has made may do.
 
+import { isApiError, unlessNotFound } from '../../daemon/apimachinery/api-error.ts';
 import { enforceLabel } from '../../daemon/apimachinery/balsa/access-grant.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import type { Namespace } from '../../daemon/apimachinery/types/core-v1.ts';
-import { runtimeclasses } from '../../daemon/apimachinery/types/resources.ts';
+import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { isAlreadyExists } from '../client/errors.ts';
-import { rawJson, rawText } from '../client/raw.ts';
+import { type ApiOptions, apiOf } from '../client/api-client.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
-import { parseIfFound, write } from '../objects/objects.ts';
 import { listReadable, systemPriorities } from './grant-obstacles.ts';
 import type { Grantee } from './grants.ts';
 
@@ -25,23 +24,22 @@ const quotaName = 'balsa-access';
 /** An administrator may be exempt from Pod Security, so the trial is made as the maker of a Deployment's pods. */
 const podMaker = 'system:serviceaccount:kube-system:replicaset-controller';
 
-const namespacePath = (namespace: string): string => `/api/v1/namespaces/${namespace}`;
-
 export const enforcedLevelOf = async (client: ControlClient, namespace: string): Promise<string | undefined> =>
-  (await rawJson<Namespace>(client, namespacePath(namespace))).metadata.labels?.[enforceLabel];
+  (await apiOf(client).get(resources.namespaces, { name: namespace })).metadata.labels?.[enforceLabel];
 
 /** Tries a pod that `baseline` forbids, in a dry run. Only the API knows its defaults and exemptions. */
 async function tryHostPod(client: ControlClient, grantee: Grantee, runtimeClassName?: string): Promise<Trial> {
   const containers = [{ name: 'trial', image: 'trial' }];
   const spec = { hostPID: true, serviceAccountName: grantee.name, runtimeClassName, containers };
-  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { generateName: 'balsa-access-trial-' }, spec };
-  const path = `${namespacePath(grantee.namespace)}/pods?dryRun=All`;
-  const request = { path, replace: false, body: Buffer.from(JSON.stringify(pod)) };
+  const metadata = { namespace: grantee.namespace, generateName: 'balsa-access-trial-' };
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec };
+  const tryWith = (options: ApiOptions): Promise<Pod> =>
+    apiOf(client, options).create(resources.pods, pod, { dryRun: true });
 
   try {
-    await client.write(request, { headers: { 'impersonate-user': podMaker } }).catch((error: unknown) => {
+    await tryWith({ headers: { 'impersonate-user': podMaker } }).catch((error: unknown) => {
       if (!errorMessage(error).includes('cannot impersonate')) throw error;
-      return client.write(request);
+      return tryWith({});
     });
     return {};
   } catch (error) {
@@ -50,9 +48,10 @@ async function tryHostPod(client: ControlClient, grantee: Grantee, runtimeClassN
 }
 
 async function setLevel(client: ControlClient, namespace: string, level: string | undefined): Promise<void> {
-  const object = await rawJson<Namespace>(client, namespacePath(namespace));
-  const labels = { ...object.metadata.labels, [enforceLabel]: level };
-  await write(client, 'PUT', namespacePath(namespace), { ...object, metadata: { ...object.metadata, labels } });
+  const object = await apiOf(client).get(resources.namespaces, { name: namespace });
+  const { [enforceLabel]: _, ...labels } = object.metadata.labels ?? {};
+  if (level !== undefined) labels[enforceLabel] = level;
+  await apiOf(client).update(resources.namespaces, { ...object, metadata: { ...object.metadata, labels } });
 }
 
 /** Returns whether it has set the label. A label overrides the cluster's default, so it keeps a stricter one. */
@@ -65,7 +64,7 @@ async function labelNamespace(client: ControlClient, grantee: Grantee): Promise<
     await setLevel(client, namespace, byDefault ?? 'baseline');
     return true;
   } catch (error) {
-    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
+    if (!isForbidden(error)) throw error;
     if (byDefault !== undefined) return false;
     throw new Error(
       `namespace ${namespace} does not enforce Pod Security's baseline, and you are forbidden to label it\nhint: ask an administrator of the cluster to make the first grant there`,
@@ -88,7 +87,7 @@ async function requireEnforcement(client: ControlClient, grantee: Grantee): Prom
         : `cannot check that namespace ${namespace} enforces Pod Security: ${errorMessage(trial.error)}`,
     );
 
-  for (const { metadata } of await listReadable(client, [runtimeclasses], namespace)) {
+  for (const { metadata } of await listReadable(client, [resources.runtimeclasses], namespace)) {
     if ((await tryHostPod(client, grantee, metadata?.name)).error !== undefined) continue;
     throw new Error(
       `Pod Security exempts runtimeclass/${metadata?.name}, so a pod of that class could read the nodes' files\nhint: see the setting admission-control-config-file`,
@@ -98,15 +97,15 @@ async function requireEnforcement(client: ControlClient, grantee: Grantee): Prom
 
 /** Returns the quota, if it has created one. A namespace's administrator may not, and has those classes anyway. */
 async function refuseSystemPriorities(client: ControlClient, namespace: string): Promise<KubernetesObject | undefined> {
-  const path = `${namespacePath(namespace)}/resourcequotas`;
+  const api = apiOf(client);
   const matchExpressions = [{ scopeName: 'PriorityClass', operator: 'In', values: systemPriorities }];
   const spec = { hard: { pods: '0' }, scopeSelector: { matchExpressions } };
-  const quota = { apiVersion: 'v1', kind: 'ResourceQuota', metadata: { name: quotaName }, spec };
+  const quota = { apiVersion: 'v1', kind: 'ResourceQuota', metadata: { namespace, name: quotaName }, spec };
   try {
-    if ((await parseIfFound(rawText(client, `${path}/${quotaName}`))) !== undefined) return undefined;
-    return await write(client, 'POST', path, quota);
+    if (await unlessNotFound(api.get(resources.resourcequotas, quota.metadata))) return undefined;
+    return await api.create(resources.resourcequotas, quota);
   } catch (error) {
-    if (hasStatus(error, grpcStatus.permissionDenied) || isAlreadyExists(error)) return undefined;
+    if (isForbidden(error) || isApiError(error, 'AlreadyExists')) return undefined;
     throw error;
   }
 }

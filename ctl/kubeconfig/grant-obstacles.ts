@@ -4,13 +4,12 @@ import { violations } from '../../daemon/api/admission/pod-security/checks.ts';
 import { latest } from '../../daemon/api/admission/pod-security/policy.ts';
 import { isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
-import type { KubernetesObject, ObjectList, Resource } from '../../daemon/apimachinery/resource.ts';
+import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import type { CronJob, Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod, PodTemplateSpec } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
-import { resourcePath } from '../../daemon/client/resource-path.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { rawJson } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 
 /** The priority classes whose pods displace those of every namespace, the cluster's own among them. */
@@ -39,10 +38,9 @@ export async function listReadable(
 ): Promise<KubernetesObject[]> {
   const list = async (type: Resource, scope: { namespace?: string }): Promise<KubernetesObject[]> => {
     try {
-      const { items } = await rawJson<ObjectList<KubernetesObject>>(client, resourcePath(type, scope));
-      return items.map((item) => ({ ...item, kind: type.kind }));
+      return await apiOf(client).items(type, scope);
     } catch (error) {
-      if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
+      if (!isForbidden(error)) throw error;
       return type.namespaced && scope.namespace === undefined ? list(type, { namespace }) : [];
     }
   };

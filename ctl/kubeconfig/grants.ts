@@ -1,5 +1,6 @@
 // A grant is a service account and a role binding, which `balsactl access` creates and deletes together.
 
+import { unlessNotFound } from '../../daemon/apimachinery/api-error.ts';
 import {
   enforceLabel,
   GrantScope,
@@ -10,13 +11,13 @@ import {
 } from '../../daemon/apimachinery/balsa/access-grant.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { RoleBinding, RoleRef } from '../../daemon/apimachinery/types/rbac-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { isNotFound } from '../client/errors.ts';
-import { rawText } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
-import { parseIfFound, typedName, write } from '../objects/objects.ts';
+import { typedName } from '../objects/objects.ts';
 import { type Changes, confineNamespace, enforcedLevelOf, removeLevel } from './confinement.ts';
 import { demandingPods, listReadable } from './grant-obstacles.ts';
 
@@ -42,16 +43,13 @@ interface GrantObjects {
 
 const maxObstaclesShown = 30;
 const rbacGroup = 'rbac.authorization.k8s.io';
-const rbacPath = `/apis/${rbacGroup}/v1`;
 
-const accountsPath = ({ namespace }: Grantee): string => `/api/v1/namespaces/${namespace}/serviceaccounts`;
-const bindingsPath = ({ namespace }: Grantee): string => `${rbacPath}/namespaces/${namespace}/rolebindings`;
 const bindingName = ({ name }: Grantee): string => `${grantBindingPrefix}${name}`;
 const revokeCommand = ({ name, namespace }: Grantee): string => `balsactl access revoke ${name} -n ${namespace}`;
 
 const readObjects = async (client: ControlClient, grantee: Grantee): Promise<GrantObjects> => ({
-  account: await parseIfFound(rawText(client, `${accountsPath(grantee)}/${grantee.name}`)),
-  binding: await parseIfFound(rawText(client, `${bindingsPath(grantee)}/${bindingName(grantee)}`)),
+  account: await unlessNotFound(apiOf(client).get(resources.serviceaccounts, grantee)),
+  binding: await unlessNotFound(apiOf(client).get(resources.rolebindings, { ...grantee, name: bindingName(grantee) })),
 });
 
 /** The role `edit` can change an account's labels but not a binding, so the binding says which account was granted. */
@@ -78,16 +76,16 @@ async function deleteByUid(client: ControlClient, { kind, metadata }: Kubernetes
 
 /** Kubernetes lets an administrator bind a role that does not exist. */
 async function requireRole(client: ControlClient, { role, namespace }: Grant): Promise<void> {
-  const roles = role.kind === 'Role' ? `namespaces/${namespace}/roles` : 'clusterroles';
+  const roles = role.kind === 'Role' ? resources.roles : resources.clusterroles;
   try {
-    await rawText(client, `${rbacPath}/${roles}/${encodeURIComponent(role.name)}`);
+    await apiOf(client).get<KubernetesObject>(roles, { namespace, name: role.name });
   } catch (error) {
     if (isNotFound(error))
       throw new Error(
         `there is no ${role.kind} ${role.name}\nhint: --role takes view, edit, admin, another ClusterRole, or role/<name> for a Role of the namespace`,
       );
     // A namespace's administrator cannot read ClusterRoles. For such a user, the API refuses to bind a missing role.
-    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
+    if (!isForbidden(error)) throw error;
   }
 }
 
@@ -164,8 +162,13 @@ async function requestToken(client: ControlClient, grant: Grant, account: Kubern
     metadata: { uid: account.metadata?.uid },
     spec: { expirationSeconds: grant.seconds },
   };
-  const reply = await write<object>(client, 'POST', `${accountsPath(grant)}/${grant.name}/token`, request);
-  return (reply as { status: IssuedToken }).status;
+  const { status } = await apiOf(client).createSubresource<object, { status: IssuedToken }>(
+    resources.serviceaccounts,
+    grant,
+    'token',
+    request,
+  );
+  return status;
 }
 
 /**
@@ -192,8 +195,8 @@ export async function grantAccess(
   const { created } = changes;
   try {
     if (account === undefined) {
-      const metadata = { name: grant.name, labels: { [grantLabel]: 'granted' } };
-      account = await write<KubernetesObject>(client, 'POST', accountsPath(grant), {
+      const metadata = { namespace: grant.namespace, name: grant.name, labels: { [grantLabel]: 'granted' } };
+      account = await apiOf(client).create(resources.serviceaccounts, {
         apiVersion: 'v1',
         kind: 'ServiceAccount',
         metadata,
@@ -202,7 +205,7 @@ export async function grantAccess(
     }
     if (needsConfinement) await confineNamespace(client, grant, changes);
     if (isNew)
-      created.push(await write(client, 'POST', bindingsPath(grant), bindingFor(grant, account.metadata?.uid ?? '')));
+      created.push(await apiOf(client).create(resources.rolebindings, bindingFor(grant, account.metadata?.uid ?? '')));
     deliver(await requestToken(client, grant, account));
   } catch (error) {
     for (const object of created)

@@ -1,13 +1,13 @@
 // Chooses the address for a kubeconfig that is used on another machine.
 
-import type { Endpoints } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import type { KubeconfigContext } from '../../daemon/client/kubeconfig.ts';
 import { warnOnStderr } from '../../daemon/config/repeated-flags.ts';
 import { hostOf, httpsUrl } from '../../daemon/lib/host-port.ts';
 import { findConnectionFault } from '../../daemon/transport/connection-fault.ts';
 import { certificatesOf } from '../../daemon/transport/tls/bundle.ts';
 import { apiAddressOf } from '../client/addresses.ts';
-import { rawJson } from '../client/raw.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 
 const probeTimeoutMs = 3000;
@@ -17,9 +17,8 @@ const isLoopback = (url: string): boolean => /^(localhost|127\.[\d.]+|0\.0\.0\.0
 /** Returns the address that a server advertises, if that leads to this cluster. A development cluster's does not. */
 async function advertisedServer(client: ControlClient, ca: string): Promise<string | undefined> {
   // A user who may not read this gets the warning about the loopback address.
-  const endpoints = await rawJson<Endpoints>(client, '/api/v1/namespaces/default/endpoints/kubernetes').catch(
-    () => undefined,
-  );
+  const reading = apiOf(client).get(resources.endpoints, { namespace: 'default', name: 'kubernetes' });
+  const endpoints = await reading.catch(() => undefined);
   const host = endpoints?.subsets?.[0]?.addresses?.[0]?.ip;
   const port = endpoints?.subsets?.[0]?.ports?.[0]?.port;
   if (host === undefined || port === undefined) return undefined;

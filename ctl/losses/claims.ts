@@ -1,10 +1,12 @@
 // Finds the claims that go with other objects, and says what becomes of their data.
 
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
-import { get, list, typedName } from '../objects/objects.ts';
+import { get, typedName } from '../objects/objects.ts';
 import { lossOfClaim } from './erased-volumes.ts';
 import { ifReadable, type Loss } from './report.ts';
 
@@ -13,14 +15,14 @@ const maxOwnerDepth = 5;
 
 /** Lists the claims of a namespace, or else of all namespaces. */
 export const claimsIn = (client: ControlClient, namespace = ''): Promise<readonly PersistentVolumeClaim[]> =>
-  list(client, { resource: 'persistentvolumeclaims', namespace, allNamespaces: namespace === '' });
+  apiOf(client).items(resources.persistentvolumeclaims, { namespace });
 
 async function claimLoss(client: ControlClient, { metadata, spec }: PersistentVolumeClaim): Promise<string> {
   const claim = `the claim ${metadata.namespace}/${metadata.name}`;
   const name = spec.volumeName;
   if (!name) return `${claim}, which has no volume`;
 
-  const volume = await ifReadable(get<PersistentVolume>(client, { resource: 'persistentvolumes', name }));
+  const volume = await ifReadable(apiOf(client).get(resources.persistentvolumes, { name }));
   if (volume === undefined) return `${claim} and its data, unless the volume ${name} is retained`;
   if (volume.spec.persistentVolumeReclaimPolicy === 'Retain') return `${claim}; its data stays in the volume ${name}`;
   if (localPathOf(volume) !== undefined) return `${claim}; its files go into the trash`;

@@ -5,7 +5,10 @@ import { temporaryVolumesOf } from '../../daemon/apimachinery/balsa/pod-losses.t
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { CustomResourceDefinition } from '../../daemon/apimachinery/types/apiextensions-v1.ts';
 import type { Namespace, Node, PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import type { Addressable } from '../../daemon/client/resource-path.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { get, list, type ObjectReference, typedName } from '../objects/objects.ts';
 import { claimLosses, claimsDeletedWith, claimsIn } from './claims.ts';
@@ -14,19 +17,21 @@ import { nodePodLosses, workloadPodLosses } from './pods.ts';
 import { checkLosses, ifReadable, type Loss, nameList, textOfLoss } from './report.ts';
 
 /** The resources by which a user recognizes what a namespace is for. */
-const namedContents = [
-  'deployments.apps',
-  'statefulsets.apps',
-  'daemonsets.apps',
-  'cronjobs.batch',
-  'jobs.batch',
-  'pods',
-  'services',
+const namedContents: readonly Addressable[] = [
+  resources.deployments,
+  resources.statefulsets,
+  resources.daemonsets,
+  resources.cronjobs,
+  resources.jobs,
+  resources.pods,
+  resources.services,
 ];
 
 async function namespaceLosses(client: ControlClient, { metadata }: Namespace): Promise<Loss[]> {
   const namespace = metadata.name ?? '';
-  const lists = await Promise.all(namedContents.map((resource) => ifReadable(list(client, { resource, namespace }))));
+  const lists = await Promise.all(
+    namedContents.map((resource) => ifReadable(apiOf(client).items(resource, { namespace }))),
+  );
   const unowned = lists.flatMap((objects) => objects ?? []).filter((one) => !one.metadata?.ownerReferences?.length);
   const including = unowned.length > 0 ? `, including ${nameList(unowned.map(typedName))}` : '';
   return [
@@ -56,7 +61,7 @@ async function helmChartLosses(client: ControlClient, { metadata, spec }: HelmCh
     );
   };
   // A chart can contain a Namespace, which takes all its claims with it.
-  const namespaces = (await list(client, { resource: 'namespaces' })).filter(isUninstalled);
+  const namespaces = (await apiOf(client).items(resources.namespaces)).filter(isUninstalled);
   const isDeleted = (object: KubernetesObject): boolean =>
     isUninstalled(object) || namespaces.some((one) => one.metadata?.name === object.metadata?.namespace);
 

@@ -1,14 +1,15 @@
 // Only local-path volumes have a trash. Any other provisioner erases a deleted volume for good.
 
 import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { provisionedBy, storageProvisioner } from '../../daemon/apimachinery/volume-match.ts';
 import {
   localPathOf,
   localPathProvisioner,
   rancherProvisioner,
 } from '../../daemon/volumes/directories/rules/volume.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
-import { get } from '../objects/objects.ts';
 import { ifReadable, type Loss, permanent } from './report.ts';
 
 const hasNoTrash = (volume: PersistentVolume): boolean =>
@@ -27,7 +28,7 @@ export async function lossOfClaim(client: ControlClient, claim: PersistentVolume
   const name = claim.spec.volumeName;
   if (!name) return text;
 
-  const volume = await ifReadable(get<PersistentVolume>(client, { resource: 'persistentvolumes', name }));
+  const volume = await ifReadable(apiOf(client).get(resources.persistentvolumes, { name }));
   if (volume !== undefined)
     return volume.spec.persistentVolumeReclaimPolicy === 'Delete' && hasNoTrash(volume) ? permanent(text) : text;
 

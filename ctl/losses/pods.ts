@@ -4,13 +4,15 @@ import { drainLosses, staysWithNode, temporaryVolumesOf } from '../../daemon/api
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
-import { get, list, type ObjectReference, typedName } from '../objects/objects.ts';
+import { get, type ObjectReference, typedName } from '../objects/objects.ts';
 import { checkLosses, ifReadable, type Loss, permanent } from './report.ts';
 
 export async function podsToEvict(client: ControlClient, node: string): Promise<Pod[]> {
   const fieldSelector = `spec.nodeName=${node}`;
-  const pods = await list<Pod>(client, { resource: 'pods', allNamespaces: true, fieldSelector });
+  const pods = await apiOf(client).items(resources.pods, { fieldSelector });
   return pods.filter((pod) => !staysWithNode(pod));
 }
 
@@ -24,7 +26,7 @@ export const claimUserLosses = (client: ControlClient, namespace: string, claims
   checkLosses(async () => {
     const usesClaim = ({ spec }: Pod): boolean =>
       (spec.volumes ?? []).some((volume) => claims.includes(volume.persistentVolumeClaim?.claimName ?? ''));
-    const pods = await list<Pod>(client, { resource: 'pods', namespace });
+    const pods = await apiOf(client).items(resources.pods, { namespace: namespace || 'default' });
     // The server refuses a pod without a controller, unless the command has --force.
     return drainLosses(pods.filter(usesClaim)).map(({ text, flag }) =>
       flag === '--delete-emptydir-data' ? permanent(text) : text,

@@ -3,8 +3,8 @@
 import { confirm } from '../../daemon/lib/confirm.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { isNotFound } from '../client/errors.ts';
-import { ExplainedError } from '../command-line/exit-codes.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
+import { isExplained } from '../command-line/exit-codes.ts';
 
 /** Neither `undo` nor the trash brings this back, so the command asks first. */
 export interface PermanentLoss {
@@ -47,7 +47,7 @@ export async function checkLosses(search: () => Promise<Loss[]>): Promise<Loss[]
   try {
     return await search();
   } catch (error) {
-    if (error instanceof ExplainedError || hasStatus(error, grpcStatus.unavailable)) throw error;
+    if (isExplained(error) || hasStatus(error, grpcStatus.unavailable)) throw error;
 
     const text = `could not check what is lost: ${errorMessage(error)}`;
     const hasBrokenDown = hasStatus(
@@ -66,7 +66,7 @@ export async function ifReadable<T>(read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;
   } catch (error) {
-    if (isNotFound(error) || hasStatus(error, grpcStatus.permissionDenied)) return undefined;
+    if (isNotFound(error) || isForbidden(error)) return undefined;
     throw error;
   }
 }

@@ -14,6 +14,7 @@ import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import { copyOn, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { Departure, type NodeObstacle, NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { apiOf } from '../client/api-client.ts';
 import { type ConnectionFlags, connect, withServer } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
 import { askMembers } from '../cluster/member-status.ts';
@@ -22,7 +23,6 @@ import { readFastFailover } from '../cluster/settings.ts';
 import { outlookOf, worstFirst } from '../losses/lost-node.ts';
 import type { Outlook } from '../losses/outlook.ts';
 import { afterFailover } from '../losses/volume-failover.ts';
-import { get } from '../objects/objects.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
 import { oneLine } from '../output/terminal.ts';
 import { count, some } from '../output/words.ts';
@@ -188,7 +188,7 @@ async function readLossReport(program: Command, client: ControlClient, name: str
   if (status.members.some(isNamed) && !status.nodes.some(isNamed))
     return { node: name, pods: [], warnings: quorum, notChecked: [] };
 
-  const node = await get<Node>(client, { resource: 'nodes', name });
+  const node = await apiOf(client).get(resources.nodes, { name });
   const others = status.nodes.filter((one) => one.ready && !isNamed(one)).map((one) => one.name);
   const [images, fastFailover] = await Promise.all([findOnlyImages(flags, name, others), readFastFailover(program)]);
   const facts = new LiveFacts(client, Date.now(), 'read');

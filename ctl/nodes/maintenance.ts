@@ -1,23 +1,22 @@
 // Cordons and drains a node, for the command line and the console.
 
-import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { describeVolumes } from '../../daemon/volumes/entries/control-api/for-balsactl.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { Departure, type DrainNodeRequest } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient, NodesClient } from '../client/services.ts';
 import { askObstacles } from '../cluster/node-obstacles.ts';
-import { get, patch } from '../objects/objects.ts';
 import { volumesOn } from '../volumes/move-all.ts';
 
 export const defaultDrainSeconds = 120;
 
 /** Cordons or uncordons a node. Returns false if the node was already in that state. */
 export async function setUnschedulable(client: ControlClient, node: string, unschedulable: boolean): Promise<boolean> {
-  const reference = { resource: 'nodes', name: node, namespace: '' };
-  const { spec } = await get<Node>(client, reference);
+  const api = apiOf(client);
+  const { spec } = await api.get(resources.nodes, { name: node });
   if ((spec?.unschedulable ?? false) === unschedulable) return false;
   const change = { spec: { unschedulable: unschedulable || null } };
-  await patch(client, reference, { type: PatchRequest_Type.MERGE, patch: change });
+  await api.patch(resources.nodes, { name: node }, change, { type: 'merge' });
   return true;
 }
 

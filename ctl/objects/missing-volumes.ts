@@ -1,10 +1,11 @@
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { isMissing, type LocalPath, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import { describeOperation, operationOf, outcomesOf } from '../../daemon/volumes/operations/rules/operation.ts';
+import { apiOf } from '../client/api-client.ts';
+import { unlessForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
-import { list } from './objects.ts';
 
 export interface MissingVolume extends LocalPath {
   readonly claim: string;
@@ -37,10 +38,7 @@ const isLost = (volume: PersistentVolume): boolean => isMissing(volume) || opera
 
 /** The local-path volumes that their nodes do not find, or that are being recovered; none for a user who may not list volumes. */
 export async function missingVolumes(client: ControlClient): Promise<MissingVolume[]> {
-  const volumes = await list<PersistentVolume>(client, { resource: 'persistentvolumes' }).catch((error) => {
-    if (hasStatus(error, grpcStatus.permissionDenied)) return [];
-    throw error;
-  });
+  const volumes = (await unlessForbidden(apiOf(client).items(resources.persistentvolumes))) ?? [];
   return volumes.filter(isLost).map((volume) => ({
     ...localPathOf(volume)!,
     claim: `${volume.spec.claimRef?.namespace}/${volume.spec.claimRef?.name}`,

@@ -1,14 +1,14 @@
-// Reads and writes Kubernetes objects through the control API, with the caller's rights. Errors have gRPC's codes.
+// Reads and patches the objects that a command line names, in words such as `deploy`, which the server resolves.
+// Errors have gRPC's codes. For a resource that the code knows, use `apiOf` of ctl/client/api-client.ts.
 
 import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { type KubernetesObject, type ObjectList, withItemTypes } from '../../daemon/apimachinery/resource.ts';
 import {
   type GetRequest,
   GetRequest_Format,
-  type PatchRequest,
   type PatchResponse,
 } from '../../proto/generated/balsa/control/v1/control.ts';
-import { isNotFound } from '../client/errors.ts';
+import { type PatchOptions, patchTypes } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
@@ -88,32 +88,9 @@ export async function* watch<T>(
 export function patch(
   client: ControlClient,
   { resource, name, namespace }: ObjectReference,
-  change: Pick<PatchRequest, 'type'> & { readonly patch: unknown; readonly subresource?: string },
+  change: unknown,
+  { type, subresource = '' }: PatchOptions = { type: 'merge' },
 ): Promise<PatchResponse> {
-  const whole: PatchRequest = {
-    resource,
-    name,
-    namespace,
-    subresource: change.subresource ?? '',
-    type: change.type,
-    patch: Buffer.from(stringifyExact(change.patch)),
-  };
-  return client.patch(whole);
-}
-
-/** Sends `object` to a path of the Kubernetes API, and returns it as stored. */
-export async function write<T>(client: ControlClient, method: 'POST' | 'PUT', path: string, object: T): Promise<T> {
-  const request = { path, replace: method === 'PUT', body: Buffer.from(stringifyExact(object)) };
-  const { body } = await client.write(request);
-  return parseExact(body.toString('utf8')) as T;
-}
-
-/** Parses the answer to a GET without rounding its numbers. Returns undefined if there is no such object. */
-export async function parseIfFound<T>(answer: Promise<string>): Promise<T | undefined> {
-  try {
-    return parseExact(await answer) as T;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  const patch = Buffer.from(stringifyExact(change));
+  return client.patch({ resource, name, namespace, subresource, type: patchTypes[type], patch });
 }

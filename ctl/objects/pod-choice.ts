@@ -5,9 +5,11 @@ import { type Labels, labelSelectorMatcher, matchLabels } from '../../daemon/api
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../daemon/apimachinery/types/meta-v1.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from '../client/api-client.ts';
+import { unlessForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
-import { get, list, parseReference } from './objects.ts';
+import { get, parseReference } from './objects.ts';
 
 /** Returns the name in `web-0` or `pod/web-0`, and undefined for an object of another resource. */
 export const podNameIn = (reference: string): string | undefined =>
@@ -33,7 +35,7 @@ export async function choosePod(client: ControlClient, reference: string, namesp
   if (name !== undefined) return name;
   const workload = await get<KubernetesObject>(client, parseReference(reference, undefined, namespace));
   const labelSelector = podSelectorOf(workload, reference);
-  const pods = await list<Pod>(client, { resource: 'pods', namespace, labelSelector });
+  const pods = await apiOf(client).items(resources.pods, { namespace: namespace || 'default', labelSelector });
   const created = ({ metadata }: Pod): number => Date.parse(metadata.creationTimestamp ?? '');
   const [best] = [...pods].sort((a, b) => rank(b) - rank(a) || created(a) - created(b));
   if (best === undefined)
@@ -43,10 +45,7 @@ export async function choosePod(client: ControlClient, reference: string, namesp
 
 /** Returns undefined if the user may not read the pod, who may still be allowed to use pods/log or pods/exec. */
 export const podIfReadable = (client: ControlClient, namespace: string, name: string): Promise<Pod | undefined> =>
-  get<Pod>(client, { resource: 'pods', namespace, name }).catch((error: unknown) => {
-    if (hasStatus(error, grpcStatus.permissionDenied)) return undefined;
-    throw error;
-  });
+  unlessForbidden(apiOf(client).get(resources.pods, { namespace: namespace || 'default', name }));
 
 export const defaultContainer = async (client: ControlClient, namespace: string, name: string): Promise<string> =>
   defaultContainerOf(await podIfReadable(client, namespace, name));

@@ -1,23 +1,14 @@
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { endsWithin, sleepUnlessAborted } from '../../daemon/lib/bounded-wait.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import type { LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
+import { linesOf } from '../client/raw.ts';
 import type { ControlClient } from '../client/services.ts';
 import { type Colour, colourNames, paint } from '../output/colours.ts';
 import { type ChoiceOptions, chooseRuns, type Run, startedContainers } from './log-choice.ts';
-import { list, noneFound, watch } from './objects.ts';
-
-/** Cuts what arrives into whole lines; what is left at the end is a line too. */
-export async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
-  let rest = Buffer.alloc(0);
-  for await (const chunk of chunks) {
-    const bytes = Buffer.concat([rest, chunk]);
-    const end = bytes.lastIndexOf(0x0a) + 1;
-    rest = bytes.subarray(end);
-    if (end > 0) yield* bytes.toString('utf8', 0, end - 1).split('\n');
-  }
-  if (rest.length > 0) yield rest.toString('utf8');
-}
+import { noneFound, watch } from './objects.ts';
 
 export async function* chunksOf(client: ControlClient, request: LogsRequest): AsyncGenerator<Buffer> {
   for await (const { chunk } of client.logs(request)) yield chunk;
@@ -120,7 +111,7 @@ export async function podsLogs(
     }
   };
 
-  const present = await list<Pod>(client, { resource: 'pods', namespace, labelSelector });
+  const present = await apiOf(client).items(resources.pods, { namespace: namespace || 'default', labelSelector });
   const withoutLog = present.filter((pod) => startedContainers(pod, request.container).length === 0);
   const hasKept = withoutLog.length === present.length && (await output.printKept?.());
   if (present.length === 0 && !hasKept) output.error(noneFound({ namespace }));

@@ -1,12 +1,15 @@
 import { milliOf, unitsOf } from '../../daemon/apimachinery/quantity.ts';
+import type { Addressable } from '../../daemon/client/resource-path.ts';
 
 interface Usage {
   readonly cpu: string;
   readonly memory: string;
 }
 
-/** The path of the resource metrics API, which Balsa or an installed metrics server serves. */
-export const metricsApi = '/apis/metrics.k8s.io/v1beta1';
+/** The resource metrics API, which Balsa or an installed metrics server serves. */
+const metricsApi = { group: 'metrics.k8s.io', version: 'v1beta1' };
+export const nodeMetrics: Addressable<NodeMetrics> = { ...metricsApi, resource: 'nodes', namespaced: false };
+export const podMetrics: Addressable<PodMetrics> = { ...metricsApi, resource: 'pods', namespaced: true };
 
 export interface NodeMetrics {
   readonly metadata: { readonly name: string };

@@ -1,5 +1,4 @@
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { isNotFound } from '../client/errors.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
 import { explainFailure } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 
@@ -40,7 +39,7 @@ export async function forEachTarget<T extends Target>(
   let failures = 0;
   for (const target of targets)
     await work(target).catch((error: unknown) => {
-      const isOfTarget = isNotFound(error) || hasStatus(error, grpcStatus.permissionDenied);
+      const isOfTarget = isNotFound(error) || isForbidden(error);
       if (!isOfTarget || targets.length === 1) throw error;
       const code = explainFailure(error);
       if (failures++ === 0) process.exitCode = code;

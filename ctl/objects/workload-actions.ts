@@ -1,7 +1,8 @@
-import type { Deployment, ReplicaSet } from '../../daemon/apimachinery/types/apps-v1.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import type { Deployment } from '../../daemon/apimachinery/types/apps-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
-import { get, list, type ObjectReference, patch } from './objects.ts';
+import { get, type ObjectReference, patch } from './objects.ts';
 import { isCurrent, type Revision, revisionsOf, undoPatch, undoTarget } from './rollout.ts';
 
 export class NoDeploymentError extends Error {
@@ -22,7 +23,7 @@ export async function deploymentOf(client: ControlClient, reference: ObjectRefer
 
 export async function historyOf(client: ControlClient, deployment: Deployment): Promise<readonly Revision[]> {
   const namespace = deployment.metadata.namespace ?? '';
-  return revisionsOf(deployment, await list<ReplicaSet>(client, { resource: 'replicasets.apps', namespace }));
+  return revisionsOf(deployment, await apiOf(client, { isExact: true }).items(resources.replicasets, { namespace }));
 }
 
 /** Returns the object's name, as in `deployment.apps/web`. */
@@ -31,22 +32,14 @@ export async function scaleWorkload(
   reference: ObjectReference,
   replicas: number,
 ): Promise<string> {
-  const { object } = await patch(client, reference, {
-    type: PatchRequest_Type.MERGE,
-    subresource: 'scale',
-    patch: { spec: { replicas } },
-  });
-  return object;
+  return (await patch(client, reference, { spec: { replicas } }, { type: 'merge', subresource: 'scale' })).object;
 }
 
 /** A new annotation on the template makes it another one, so every pod is replaced. Returns the object's name. */
 export async function restartWorkload(client: ControlClient, reference: ObjectReference): Promise<string> {
   const restartedAt = new Date().toISOString().replace(/\.\d+Z$/, 'Z');
   const annotations = { 'kubectl.kubernetes.io/restartedAt': restartedAt };
-  const { object, body } = await patch(client, reference, {
-    type: PatchRequest_Type.MERGE,
-    patch: { spec: { template: { metadata: { annotations } } } },
-  });
+  const { object, body } = await patch(client, reference, { spec: { template: { metadata: { annotations } } } });
   // The server drops the field of a kind that has none.
   if (JSON.parse(body.toString('utf8')).spec?.template === undefined)
     throw new Error(`${object} cannot be restarted: name a Deployment, DaemonSet or StatefulSet`);
@@ -72,9 +65,6 @@ export async function rollBack(
   const target = undoTarget(reference.name, await historyOf(client, deployment), wanted);
   if (isCurrent(deployment, target))
     return { object: `deployment.apps/${reference.name}`, outcome: 'skipped', revision: target.number };
-  const { object } = await patch(client, reference, {
-    type: PatchRequest_Type.JSON,
-    patch: undoPatch(deployment, target),
-  });
+  const { object } = await patch(client, reference, undoPatch(deployment, target), { type: 'json' });
   return { object, outcome: 'rolled back', revision: target.number };
 }

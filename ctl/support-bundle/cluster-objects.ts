@@ -2,11 +2,14 @@
 
 import { parse } from 'yaml';
 import type { HelmChart } from '../../daemon/apimachinery/balsa/helm-chart.ts';
-import type { KubernetesObject, ObjectList } from '../../daemon/apimachinery/resource.ts';
-import type { Event, Node, Pod, Secret } from '../../daemon/apimachinery/types/core-v1.ts';
-import { rawJson } from '../client/raw.ts';
+import { helmchartconfigs, helmcharts } from '../../daemon/apimachinery/balsa/helm-chart.ts';
+import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
+import type { Event, Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import type { Addressable } from '../../daemon/client/resource-path.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isNotFound } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
-import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { eventHeadings, eventRow, inOrder } from '../objects/event-rows.ts';
 import { formatColumns } from '../output/columns.ts';
 import type { SecretValues } from './secret-values.ts';
@@ -22,14 +25,14 @@ const maxEventLength = 4096;
 
 export async function* listAll<T extends KubernetesObject>(
   { client, timeoutMs }: ApiReader,
-  path: string,
-  query: Record<string, string> = {},
+  resource: Addressable<T>,
+  fieldSelector?: string,
 ): AsyncGenerator<T> {
   let next = '';
   do {
-    const search = new URLSearchParams({ ...query, limit: '250', continue: next });
     const signal = AbortSignal.timeout(timeoutMs);
-    const page = await rawJson<ObjectList<T>>(client, `${path}?${search}`, signal).catch((error: unknown) => {
+    const listing = apiOf(client, { signal }).list(resource, { fieldSelector, limit: 250, continue: next });
+    const page = await listing.catch((error: unknown) => {
       throw signal.aborted ? new Error(`timed out after ${timeoutMs / 1000} s`) : error;
     });
     yield* page.items;
@@ -41,7 +44,7 @@ export async function* listAll<T extends KubernetesObject>(
 export async function readEvents(api: ApiReader): Promise<{ events: readonly Event[]; total: number }> {
   let events: Event[] = [];
   let total = 0;
-  for await (const event of listAll<Event>(api, '/api/v1/events')) {
+  for await (const event of listAll(api, resources.events)) {
     total++;
     if (events.push(event) > 2 * maxEvents) events = inOrder(events).slice(-maxEvents);
   }
@@ -94,15 +97,15 @@ function addChart(values: SecretValues, { spec }: HelmChart): void {
 /** Adds the values of all Secrets and HelmCharts, and pods' variables that are named as credentials. Rejects if any is unknown. */
 export async function addClusterSecrets(api: ApiReader, values: SecretValues): Promise<void> {
   // A release is one compressed blob of up to a mebibyte.
-  for await (const { data } of listAll<Secret>(api, '/api/v1/secrets', { fieldSelector: 'type!=helm.sh/release.v1' }))
+  for await (const { data } of listAll(api, resources.secrets, 'type!=helm.sh/release.v1'))
     for (const [key, value] of Object.entries(data ?? {})) values.add(key, Buffer.from(value, 'base64'));
-  for await (const { spec } of listAll<Pod>(api, '/api/v1/pods'))
+  for await (const { spec } of listAll(api, resources.pods))
     for (const { env = [] } of [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])])
       for (const { name, value = '' } of env) values.addVariable(name, value);
-  for (const resource of ['helmcharts', 'helmchartconfigs'])
+  for (const resource of [helmcharts, helmchartconfigs])
     try {
-      for await (const chart of listAll<HelmChart>(api, `/apis/helm.cattle.io/v1/${resource}`)) addChart(values, chart);
+      for await (const chart of listAll(api, resource as Addressable<HelmChart>)) addChart(values, chart);
     } catch (error) {
-      if (exitCodeOf(error) !== exitCodes.notFound) throw error;
+      if (!isNotFound(error)) throw error;
     }
 }

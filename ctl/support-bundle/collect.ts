@@ -1,7 +1,8 @@
 // Gathers the parts of a bundle. Whatever fails becomes a line in the index.
 
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
-import type { Event, Namespace, Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { Event, Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import { reportOf, runBalsactl } from '../../daemon/node/support/report.ts';
@@ -71,8 +72,8 @@ async function runCommands(collected: Collected, { flags, status }: Server, time
 /** Returns the nodes. */
 async function readObjects(collected: Collected, api: ApiReader, members: readonly string[]): Promise<Node[]> {
   const [nodes = [], namespaces = [], recent] = await Promise.all([
-    attempt(collected, 'the list of nodes, and the agents', () => Array.fromAsync(listAll<Node>(api, '/api/v1/nodes'))),
-    attempt(collected, 'the list of namespaces', () => Array.fromAsync(listAll<Namespace>(api, '/api/v1/namespaces'))),
+    attempt(collected, 'the list of nodes, and the agents', () => Array.fromAsync(listAll(api, resources.nodes))),
+    attempt(collected, 'the list of namespaces', () => Array.fromAsync(listAll(api, resources.namespaces))),
     attempt(collected, 'cluster/events.txt', () => readEvents(api)),
   ]);
   if (nodes.length > 0) collected.clusterFiles.set('versions.txt', printNodeVersions(nodes));

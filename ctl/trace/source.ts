@@ -1,9 +1,11 @@
 import type { RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
-import type { KubernetesObject, ObjectList, Resource } from '../../daemon/apimachinery/resource.ts';
-import { queryString, resourcePath } from '../../daemon/client/resource-path.ts';
+import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
+import { resourcePath } from '../../daemon/client/resource-path.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import { type GetText, historyPages, NoHistoryError } from '../history/pages.ts';
+import type { ControlApi } from '../client/api-client.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
+import { historyPages, NoHistoryError } from '../history/pages.ts';
 
 export interface Revision<T> extends Omit<RecordedChange, 'object'> {
   readonly object?: T | undefined;
@@ -15,36 +17,35 @@ const maxPages = 25;
 
 /** Reads one namespace for a trace. What the caller may not read, or the server does not keep, becomes a note. */
 export class Source {
-  readonly #get: GetText;
+  readonly #api: ControlApi;
   readonly namespace: string;
   readonly notes = new Set<string>();
   /** By the server's clock, once it has told it. */
   now: number = Date.now();
 
-  constructor(get: GetText, namespace: string) {
-    this.#get = get;
+  constructor(api: ControlApi, namespace: string) {
+    this.#api = api;
     this.namespace = namespace;
   }
 
-  async get<T extends KubernetesObject>(resource: Resource<T>, name: string): Promise<T> {
-    return JSON.parse(await this.#get(resourcePath(resource, { namespace: this.namespace, name }))) as T;
+  get<T extends KubernetesObject>(resource: Resource<T>, name: string): Promise<T> {
+    return this.#api.get(resource, { namespace: this.namespace, name });
   }
 
   /** Undefined if it is gone or forbidden. */
   find<T extends KubernetesObject>(resource: Resource<T>, name: string): Promise<T | undefined> {
     return this.get(resource, name).catch((error: unknown) =>
-      hasStatus(error, grpcStatus.notFound) ? undefined : this.#ifForbidden(error, resource),
+      isNotFound(error) ? undefined : this.#ifForbidden(error, resource),
     );
   }
 
   /** Returns undefined if the user may not list the resource. */
-  async list<T extends KubernetesObject>(
+  list<T extends KubernetesObject>(
     resource: Resource<T>,
     selectors: { readonly labelSelector?: string; readonly fieldSelector?: string } = {},
   ): Promise<readonly T[] | undefined> {
-    const path = resourcePath(resource, { namespace: this.namespace }) + queryString(selectors);
-    const text = await this.#get(path).catch((error: unknown) => this.#ifForbidden(error, resource));
-    return text === undefined ? undefined : (JSON.parse(text) as ObjectList<T>).items;
+    const listing = this.#api.items(resource, { ...selectors, namespace: this.namespace });
+    return listing.catch((error: unknown) => this.#ifForbidden(error, resource));
   }
 
   /** Returns an object's revisions, oldest first, from the newest that `isStart` accepts; or all that there are. */
@@ -55,12 +56,9 @@ export class Source {
   ): Promise<Revision<T>[]> {
     let revisions: Revision<T>[] = [];
     let pages = 0;
+    const path = resourcePath(resource, { namespace: this.namespace, name });
     try {
-      for await (const page of historyPages(
-        this.#get,
-        resourcePath(resource, { namespace: this.namespace, name }),
-        {},
-      )) {
+      for await (const page of historyPages(this.#api.text, path, {})) {
         const { changes, previous, warnings } = page;
         this.now = Date.parse(page.now);
         for (const warning of warnings) this.notes.add(warning);
@@ -80,7 +78,7 @@ export class Source {
   }
 
   #ifForbidden(error: unknown, { resource }: Pick<Resource, 'resource'>): undefined {
-    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
+    if (!isForbidden(error)) throw error;
     this.notes.add(`you may not read ${resource}, so their steps are missing`);
     return undefined;
   }

@@ -1,10 +1,10 @@
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { deployments, events, pods, replicasets } from '../../daemon/apimachinery/types/resources.ts';
+import type { ControlApi } from '../client/api-client.ts';
 import { isNotFound } from '../client/errors.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { objectPath } from '../history/object-path.ts';
-import type { GetText } from '../history/pages.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { endpointMarks } from './endpoint-marks.ts';
 import { containerEvents } from './kubelet-events.ts';
@@ -139,11 +139,11 @@ const tracers = new Map([
 ]);
 
 /** Follows a Deployment's last rollout or scaling, or a pod, from the request to the endpoint. */
-export async function traceObject(get: GetText, reference: ObjectReference): Promise<Trace> {
-  const { served } = await objectPath(get, reference);
+export async function traceObject(api: ControlApi, reference: ObjectReference): Promise<Trace> {
+  const { served } = await objectPath(api.text, reference);
   const tracer = tracers.get(`${served.group}/${served.resource}`);
   if (tracer === undefined) throw new UsageError(`${served.resource} cannot be traced: name a Deployment or a pod`);
-  const source = new Source(get, reference.namespace || 'default');
+  const source = new Source(api, reference.namespace || 'default');
   const { marks, pod, isOver } = await tracer(source, reference.name);
   const found = stepsOf(marks, source.now);
   const steps = found.steps.map(

@@ -3,7 +3,7 @@
 import { copyJson } from '../../daemon/apimachinery/json-value.ts';
 import type { Service, ServiceSpec } from '../../daemon/apimachinery/types/core-v1.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
-import type { ApiObject, UndoApi } from './api.ts';
+import { type ApiObject, type Subject, type UndoApi, write } from './api.ts';
 
 export interface Allocation {
   /** Such as `the node port 30080`. */
@@ -46,14 +46,14 @@ function allocationsOf(
  */
 export async function refusedAllocations(
   api: UndoApi,
-  path: string,
+  subject: Subject,
   service: Service,
   present: Service | undefined,
 ): Promise<Allocation[]> {
   const tryWithout = (allocations: readonly Allocation[]): Promise<unknown> => {
     const trial = copyJson(service);
     for (const { drop } of allocations) drop(trial.spec);
-    return api.write(path, trial as ApiObject, true);
+    return write(api, subject, trial as ApiObject, true);
   };
   const all = allocationsOf(service.spec, present?.spec ?? {});
   await tryWithout(all);

@@ -1,14 +1,16 @@
+import { unlessNotFound } from '../../daemon/apimachinery/api-error.ts';
 import { undoManager } from '../../daemon/apimachinery/balsa/history.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import type { APIResource, APIResourceList, ObjectMeta } from '../../daemon/apimachinery/types/meta-v1.ts';
-import { collectionPath, type ServedResource } from '../../daemon/rpc/resource-lookup.ts';
+import type { ObjectKey } from '../../daemon/client/api-client.ts';
+import { resourcePath } from '../../daemon/client/resource-path.ts';
+import type { ServedResource } from '../../daemon/rpc/resource-lookup.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type { ListTrashResponse, VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { apiOf, type ControlApi } from '../client/api-client.ts';
+import { isForbidden } from '../client/errors.ts';
 import { isOutage } from '../client/outage.ts';
-import { rawText } from '../client/raw.ts';
 import type { ControlClient } from '../client/services.ts';
-import type { GetText } from '../history/pages.ts';
-import { parseIfFound, write } from '../objects/objects.ts';
 
 export type ApiObject = KubernetesObject & { metadata: ObjectMeta; status?: unknown };
 
@@ -25,47 +27,56 @@ export interface UndoBackups {
   grant(backup: VolumeBackup): Promise<void>;
 }
 
-/** The Kubernetes API, with the caller's rights. Errors have gRPC's codes. */
-export interface UndoApi {
-  readonly get: GetText;
-  /** Absent: a deleted volume is not restored. */
-  readonly backups?: UndoBackups | undefined;
-  /** Replaces the object at `path` if `object` has a resource version, and else creates it. */
-  write(path: string, object: ApiObject, isDryRun?: boolean): Promise<ApiObject>;
-}
+/** The Kubernetes API with the caller's rights. Without `backups`, a deleted volume is not restored. */
+export type UndoApi = ControlApi & { readonly backups?: UndoBackups | undefined };
 
 /** The error is not about one object, so the next request would fail too. A timeout or a full quota may concern one object alone. */
 export const stopsUndo = (error: unknown): boolean =>
   hasStatus(error, grpcStatus.unauthenticated) ||
   (isOutage(error) && !hasStatus(error, grpcStatus.deadlineExceeded, grpcStatus.resourceExhausted));
 
-export const undoApi = (client: ControlClient, backups?: UndoBackups): UndoApi => ({
-  backups,
-  get: (path) => rawText(client, path),
-  write(path, object, isDryRun = false) {
-    const query = `fieldManager=${undoManager}${isDryRun ? '&dryRun=All' : ''}`;
-    return object.metadata.resourceVersion === undefined
-      ? write(client, 'POST', `${path.slice(0, path.lastIndexOf('/'))}?${query}`, object)
-      : write(client, 'PUT', `${path}?${query}`, object);
-  },
-});
+export const undoApi = (client: ControlClient, backups?: UndoBackups): UndoApi =>
+  Object.assign(apiOf(client, { isExact: true }), { backups });
 
-/** Returns undefined if there is nothing at `path`. */
-export const read = <T = ApiObject>(api: UndoApi, path: string): Promise<T | undefined> => parseIfFound(api.get(path));
+/** Replaces the object if it has a resource version, and else creates it. */
+export function write(api: UndoApi, { resource, key }: Place, object: ApiObject, dryRun: boolean): Promise<ApiObject> {
+  const options = { fieldManager: undoManager, dryRun };
+  const placed = { ...object, metadata: { ...object.metadata, ...key } };
+  return api[object.metadata.resourceVersion === undefined ? 'create' : 'update']<ApiObject>(resource, placed, options);
+}
 
-export const readIfAllowed = <T = ApiObject>(api: UndoApi, path: string): Promise<T | undefined | 'forbidden'> =>
-  read<T>(api, path).catch((error: unknown) => {
-    if (hasStatus(error, grpcStatus.permissionDenied)) return 'forbidden' as const;
-    throw error;
-  });
+/** Returns undefined if there is no such object. */
+export const read = (api: UndoApi, { resource, key }: Place): Promise<ApiObject | undefined> =>
+  unlessNotFound(api.get<ApiObject>(resource, key));
 
-export const apiRoot = (apiVersion: string): string => `${apiVersion.includes('/') ? '/apis' : '/api'}/${apiVersion}`;
+export const readIfAllowed = (api: UndoApi, place: Place): Promise<ApiObject | undefined | 'forbidden'> =>
+  read(api, place).catch((error: unknown) => (isForbidden(error) ? 'forbidden' : Promise.reject(error)));
+
+const apiRoot = (apiVersion: string): string => `${apiVersion.includes('/') ? '/apis' : '/api'}/${apiVersion}`;
 
 export const resourcesOf = async (api: UndoApi, apiVersion: string): Promise<readonly APIResource[]> =>
-  (await read<APIResourceList>(api, apiRoot(apiVersion)))?.resources ?? [];
+  (await unlessNotFound(api.json<APIResourceList>(apiRoot(apiVersion))))?.resources ?? [];
+
+/** Returns the resource of a kind that a user's text names, if the cluster serves it. */
+export async function resourceOfKind(
+  api: UndoApi,
+  apiVersion: string,
+  kind: string,
+): Promise<ServedResource | undefined> {
+  if (!/^([\w.-]+\/)?\w+$/.test(apiVersion)) return undefined;
+  const found = (await resourcesOf(api, apiVersion)).find((one) => one.kind === kind && !one.name.includes('/'));
+  const [version = '', group = ''] = apiVersion.split('/').reverse();
+  return found && { group, version, kind, resource: found.name, namespaced: found.namespaced };
+}
+
+interface Place {
+  readonly resource: ServedResource;
+  readonly key: ObjectKey;
+}
 
 /** An object that need not exist. */
-export interface Subject {
+export interface Subject extends Place {
+  /** For its history. */
   readonly path: string;
   /** Such as `deployment.apps/web`. */
   readonly name: string;
@@ -84,8 +95,11 @@ export async function subjectOf(
   const { group, version, kind, resource, namespaced } = served;
   const name = `${kind.toLowerCase()}${group === '' ? '' : `.${group}`}/${objectName}`;
   const isStatus = (one: APIResource): boolean => one.name === `${resource}/status`;
+  const key = { ...(namespaced && { namespace }), name: objectName };
   return {
-    path: `${collectionPath(served, namespace)}/${encodeURIComponent(objectName)}`,
+    resource: served,
+    key,
+    path: resourcePath(served, key),
     name,
     target: `${name}${namespaced ? ` -n ${namespace}` : ''}`,
     // Only a custom resource can have one, and its group has a dot.

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { apiError } from '../../daemon/apimachinery/api-error.ts';
 import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { applyUndo } from './apply.ts';
 
@@ -8,21 +9,26 @@ const objectOf = (kind: string, name: string, fields = {}) => ({
   metadata: { name, uid: name, resourceVersion: '1' },
   ...fields,
 });
-const stepFor = (old, more = {}) => ({ subject: { path: old.metadata.name, name: old.metadata.name }, old, ...more });
+const stepFor = (old, more = {}) => ({
+  subject: { key: { name: old.metadata.name }, name: old.metadata.name },
+  old,
+  ...more,
+});
 
 /** Applies the steps to a cluster that has the objects `now`, and answers writes with `refusals` by name. */
 async function undo(steps: object[], now: object[] = [], refusals = {}) {
   const written: string[] = [];
+  async function write(_, object) {
+    const { name } = object.metadata;
+    if (refusals[name]) throw refusals[name];
+    written.push(name);
+    return object;
+  }
   const api = {
-    async get(path: string) {
-      const found = now.find(({ metadata }) => metadata.name === path);
-      return found ? JSON.stringify(found) : Promise.reject(new GrpcError(grpcStatus.notFound, 'not found'));
-    },
-    async write(path: string, object: object) {
-      if (refusals[path]) throw refusals[path];
-      written.push(path);
-      return object;
-    },
+    get: async (_, { name }) =>
+      now.find(({ metadata }) => metadata.name === name) ?? Promise.reject(apiError('NotFound', '')),
+    create: write,
+    update: write,
     backups: { grant: async ({ id }) => refusals[id] && Promise.reject(refusals[id]) },
   };
   const errors: string[] = [];

@@ -26,7 +26,7 @@ function failure({ subject }: Step, error: unknown): UndoResult {
 
 /** Gives an object the owners that were restored after it. */
 async function addOwners(api: UndoApi, step: Step, uid: string | undefined): Promise<void> {
-  const present = await read(api, step.subject.path);
+  const present = await read(api, step.subject);
   if (present === undefined || present.metadata.uid !== uid) return;
   const { ownerReferences = [], managedFields } = (await withPresentOwners(api, step.old, present)).object.metadata;
   if (ownerReferences.length <= (present.metadata.ownerReferences?.length ?? 0)) return;

@@ -2,10 +2,10 @@
 // them before its first pod starts.
 
 import type { PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import {
   consistentAlternativeTo,
   groupRestoreCommand,
@@ -20,10 +20,10 @@ import {
 import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { BackupsService } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { VolumeOperation, VolumesService } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { apiOf } from '../client/api-client.ts';
 import { clientBeside } from '../client/connection.ts';
-import { isNotFound } from '../client/errors.ts';
+import { isForbidden, isNotFound } from '../client/errors.ts';
 import type { ControlClient, VolumesClient } from '../client/services.ts';
-import { get } from '../objects/objects.ts';
 import { ageOf, newestOwn, shortIdOf } from '../volumes/backups.ts';
 import { describeStep, readOperation } from '../volumes/follow.ts';
 import { followRestore, moveToTrashNode } from '../volumes/restore-outcome.ts';
@@ -39,9 +39,7 @@ function shared<T>(list: Listing<T>): Listing<T> {
   return (namespace, claim) => {
     const listing = listings.get(namespace) ?? list(namespace, '').finally(() => listings.delete(namespace));
     listings.set(namespace, listing);
-    return listing.catch((error: unknown) =>
-      hasStatus(error, grpcStatus.permissionDenied) ? list(namespace, claim) : Promise.reject(error),
-    );
+    return listing.catch((error: unknown) => (isForbidden(error) ? list(namespace, claim) : Promise.reject(error)));
   };
 }
 
@@ -49,8 +47,8 @@ const fillWait = { intervalMs: 100, timeoutMs: 120_000 };
 
 async function untilFilled(control: ControlClient, volumes: VolumesClient, { namespace, claim }: VolumeBackup) {
   const findObstacle = async (): Promise<string | undefined> => {
-    const reference = { resource: 'persistentvolumeclaims', namespace, name: claim };
-    if (!(await get<PersistentVolumeClaim>(control, reference)).spec.volumeName) return 'the claim has no volume yet';
+    const { spec } = await apiOf(control).get(resources.persistentvolumeclaims, { namespace, name: claim });
+    if (!spec.volumeName) return 'the claim has no volume yet';
     // A new volume's restore ends only by succeeding, or with its claim.
     return readOperation(volumes, VolumeOperation.create({ namespace, claim })).then(
       (operation) =>
@@ -87,7 +85,7 @@ export function undoBackups(control: ControlClient): UndoBackups {
     },
     list(namespace, claim) {
       return list(namespace, claim).catch((error: unknown) => {
-        if (hasStatus(error, grpcStatus.permissionDenied)) return [];
+        if (isForbidden(error)) return [];
         throw new Error(
           `cannot list the backups: ${errorMessage(error)}. To go on with empty volumes: balsactl undo with --no-backup`,
         );

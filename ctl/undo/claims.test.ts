@@ -1,4 +1,5 @@
 import t from 'tap';
+import { apiError } from '../../daemon/apimachinery/api-error.ts';
 import { boundByController, selectedNode } from '../../daemon/apimachinery/volume-match.ts';
 import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import {
@@ -19,7 +20,7 @@ function planFor(source: object | undefined, backups: object[], inTrash = {}) {
     spec: { volumeName: 'pvc-1', ...(source && { dataSource: source, dataSourceRef: source }) },
   };
   const api = {
-    get: () => Promise.reject(new GrpcError(grpcStatus.notFound, '')),
+    get: () => Promise.reject(apiError('NotFound', '')),
     backups: { list: async () => backups, trash: async () => inTrash },
   };
   return planClaim(api, claim, claim);
@@ -75,10 +76,10 @@ t.test("a claim's own backup comes before a newer one by a trial restore of the 
 t.test("a claim takes no volume that is another's, is being deleted, or cannot be read", async (t) => {
   const metadata = { namespace: 'shop', name: 'data' };
   const claim = { metadata: { ...metadata, annotations: { [boundByController]: 'yes' } }, spec: { volumeName: 'v' } };
-  const planWith = (get: () => Promise<string>) => planClaim({ get, write: async () => ({}) }, claim, claim);
+  const planWith = (get: () => Promise<object>) => planClaim({ get, update: async () => ({}) }, claim, claim);
   const volume = (persistentVolumeReclaimPolicy: string, name = 'data') => {
     const spec = { persistentVolumeReclaimPolicy, claimRef: { ...metadata, name, uid: 'gone' } };
-    return async () => JSON.stringify({ metadata: {}, spec });
+    return async () => ({ metadata: { resourceVersion: '1' }, spec });
   };
   for (const [get, cause] of [
     [volume('Retain', 'other'), /belongs to the claim shop\/other/],
@@ -100,7 +101,7 @@ t.test("a claim takes no volume that is another's, is being deleted, or cannot b
 t.test("what a user writes into a claim does not get it an earlier namespace's backup", async (t) => {
   const backup = { ...backupOf('0123abcd99'), origin: 'earlier namespace' };
   const api = {
-    get: () => Promise.reject(new GrpcError(grpcStatus.notFound, '')),
+    get: () => Promise.reject(apiError('NotFound', '')),
     backups: { list: async () => [backup], trash: async () => ({}) },
   };
   const backupFor = async (volumeName: string, phase: string, more = {}, uid = '2') => {
@@ -119,7 +120,7 @@ t.test("what a user writes into a claim does not get it an earlier namespace's b
 t.test('a claim that only named the retained volume of an earlier claim does not get it', async (t) => {
   const metadata = { namespace: 'shop', name: 'data' };
   const spec = { persistentVolumeReclaimPolicy: 'Retain', claimRef: { ...metadata, uid: 'earlier' } };
-  const api = { get: async () => JSON.stringify({ metadata: {}, spec }), write: async () => ({}) };
+  const api = { get: async () => ({ metadata: { resourceVersion: '1' }, spec }), update: async () => ({}) };
   for (const phase of ['Pending', 'Lost']) {
     const claim = { metadata: { ...metadata, uid: 'later' }, spec: { volumeName: 'v' }, status: { phase } };
     const { steps, notes } = await planClaim(api, claim, claim);

@@ -7,7 +7,8 @@ import { boundByController } from '../../daemon/apimachinery/volume-match.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { backupNamedBy } from '../../daemon/volumes/operations/rules/operation.ts';
 import { isTrashId } from '../../daemon/volumes/trash/rules/trash.ts';
-import { type ApiObject, groupKind, readIfAllowed, type Subject, subjectOf, type UndoApi } from './api.ts';
+import { isForbidden } from '../client/errors.ts';
+import { type ApiObject, groupKind, readIfAllowed, type Subject, subjectOf, type UndoApi, write } from './api.ts';
 import { describeBackup, groupNotesOn, lastBackupOf, setSourceBackup, trashedFilesOf } from './backups.ts';
 import type { Candidate } from './plan-object.ts';
 import type { Step, Steps } from './step.ts';
@@ -37,9 +38,9 @@ async function reserve(api: UndoApi, subject: Subject, volume: PersistentVolume)
   if (!uid) return { steps: [], notes };
   const wanted = { ...volume, spec: { ...volume.spec, claimRef } };
   try {
-    await api.write(subject.path, wanted, true);
+    await write(api, subject, wanted, true);
   } catch (error) {
-    if (hasStatus(error, grpcStatus.permissionDenied))
+    if (isForbidden(error))
       return {
         steps: [],
         notes: [`stays Pending until an administrator removes spec.claimRef.uid from ${subject.name}`],
@@ -74,7 +75,7 @@ export async function planClaim(
   const isNamedByUser = last.metadata.annotations?.[boundByController] === undefined;
   if (!isNamedByUser) object.metadata.annotations = { ...object.metadata.annotations, [boundByController]: 'yes' };
   const subject = await subjectOf(api, persistentvolumes, '', volumeName);
-  const volume = await readIfAllowed<PersistentVolume>(api, subject.path);
+  const volume = (await readIfAllowed(api, subject)) as PersistentVolume | undefined | 'forbidden';
   const problem = whyUnusable(volume, last as PersistentVolumeClaim);
   if (problem === undefined) return { object, ...(await reserve(api, subject, volume as PersistentVolume)) };
   if (!isNamedByUser) delete object.spec.volumeName;

@@ -85,8 +85,8 @@ function whyLeft({ subject, earlier, present }: Candidate): string | undefined {
 }
 
 /** What was deleted in the namespace, or of the CRD, at `path`. */
-export async function listDeleted(api: UndoApi, path: string, after: string, before = Number.MAX_SAFE_INTEGER) {
-  return (await read<DeletedContents>(api, `${path}?history=deleted&${after}&before=${before}`))!;
+export function listDeleted(api: UndoApi, path: string, after: string, before = Number.MAX_SAFE_INTEGER) {
+  return api.json<DeletedContents>(`${path}?history=deleted&${after}&before=${before}`);
 }
 
 export function listContents(
@@ -116,7 +116,7 @@ async function readCandidate(
   try {
     const earlier = await stateAtMoment(api, subject, container.moment);
     if (!earlier.isTerminating || isMadeByController(earlier.object, []))
-      return { subject, earlier, present: await read(api, subject.path) };
+      return { subject, earlier, present: await read(api, subject) };
     return `${subject.name}: stays deleted, because its own deletion had begun. To restore it: balsactl undo ${subject.target}`;
   } catch (error) {
     if (stopsUndo(error)) throw error;

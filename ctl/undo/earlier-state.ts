@@ -43,7 +43,7 @@ export async function findState(
   let next: RecordedChange | undefined;
   let deletion: EarlierState['deletion'];
   let range: HistoryRange | undefined;
-  for await (const page of historyPages(api.get, subject.path, whole)) {
+  for await (const page of historyPages(api.text, subject.path, whole)) {
     range = page;
     const states: ObjectState[] = [...(page.more || !page.previous ? [] : [page.previous]), ...page.changes];
     for (const state of states.reverse()) {
@@ -91,7 +91,7 @@ export async function stateAtMoment(
   subject: Subject,
   to: Moment,
 ): Promise<EarlierState & { readonly isTerminating: boolean }> {
-  const { state, lastRevision, range, warnings } = await stateAt(api.get, subject.path, to);
+  const { state, lastRevision, range, warnings } = await stateAt(api.text, subject.path, to);
   const then = state && objectOf(subject, state);
   if (state === undefined || then === undefined) {
     const hint =

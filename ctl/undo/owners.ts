@@ -1,6 +1,6 @@
 // An owner reference with a UID that is gone has the garbage collector delete the object, so owners are looked up by name.
 import type { OwnerReference } from '../../daemon/apimachinery/types/meta-v1.ts';
-import { type ApiObject, apiRoot, groupKind, readIfAllowed, resourcesOf, type UndoApi } from './api.ts';
+import { type ApiObject, groupKind, readIfAllowed, resourceOfKind, type UndoApi } from './api.ts';
 
 export const ownerName = (owner: OwnerReference): string => `${groupKind(owner).toLowerCase()}/${owner.name}`;
 
@@ -12,11 +12,8 @@ async function presentUid(
   { apiVersion, kind, name }: OwnerReference,
   namespace = '',
 ): Promise<string | undefined> {
-  if (!/^([\w.-]+\/)?\w+$/.test(apiVersion)) return undefined;
-  const resource = (await resourcesOf(api, apiVersion)).find((one) => one.kind === kind && !one.name.includes('/'));
-  if (resource === undefined) return undefined;
-  const scope = resource.namespaced ? `/namespaces/${namespace}` : '';
-  const owner = await readIfAllowed(api, `${apiRoot(apiVersion)}${scope}/${resource.name}/${encodeURIComponent(name)}`);
+  const resource = await resourceOfKind(api, apiVersion, kind);
+  const owner = resource && (await readIfAllowed(api, { resource, key: { namespace, name } }));
   return owner === 'forbidden' || owner?.metadata.deletionTimestamp !== undefined ? undefined : owner?.metadata.uid;
 }
 

@@ -1,7 +1,9 @@
 import { isApiError } from '../../daemon/apimachinery/api-error.ts';
 import type { RecordedChange } from '../../daemon/apimachinery/balsa/history.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { isForbidden } from '../client/errors.ts';
 import { objectPath } from '../history/object-path.ts';
 import type { Moment } from '../history/times.ts';
 import type { ObjectReference } from '../objects/objects.ts';
@@ -67,7 +69,7 @@ async function wayOut(api: UndoApi, { subject, earlier, present }: Candidate, er
   if (
     hasStatus(error, grpcStatus.notFound) &&
     namespace &&
-    !(await readIfAllowed(api, `/api/v1/namespaces/${namespace}`))
+    !(await readIfAllowed(api, { resource: resources.namespaces, key: { name: namespace } }))
   )
     return `. Create the namespace, or restore all of it: balsactl undo namespace/${namespace}`;
   const isImmutable = hasStatus(error, grpcStatus.invalidArgument) && immutableText.test(errorMessage(error));
@@ -85,7 +87,7 @@ async function planNamed(api: UndoApi, candidate: Candidate): Promise<Steps> {
   const own = steps.at(-1);
   if (own === undefined) return { steps, notes };
   const tried = await writeStep(api, own, true).catch(async (error: unknown) => {
-    if (stopsUndo(error) || hasStatus(error, grpcStatus.permissionDenied)) throw error;
+    if (stopsUndo(error) || isForbidden(error)) throw error;
     throw new Error(`${name} cannot be restored: ${errorMessage(error)}${await wayOut(api, candidate, error)}`);
   });
   return {
@@ -122,14 +124,14 @@ export async function planUndo(api: UndoApi, reference: ObjectReference, to?: Mo
   const release = isRelease ? await planRelease(api, { namespace, name: reference.name }, to) : undefined;
   if (release !== undefined) return planOf(release, [release]);
 
-  const { served } = await objectPath(api.get, reference).catch((error: unknown) => {
+  const { served } = await objectPath(api.text, reference).catch((error: unknown) => {
     if (!isApiError(error, 'NotFound')) throw error;
     if (isRelease)
       throw new NoEarlierStateError(`the history has no Helm release ${reference.name} in the namespace ${namespace}`);
     throw new NoEarlierStateError(`${error.message}. If its CRD was deleted: balsactl undo crd/<plural>.<group>`);
   });
   const subject = await subjectOf(api, served, namespace, reference.name);
-  const present = await read(api, subject.path);
+  const present = await read(api, subject);
   refuseTerminating(subject, present);
   const earlier = await (to === undefined
     ? stateBeforeLastChange(api, subject, present)

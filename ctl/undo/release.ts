@@ -5,7 +5,7 @@ import type { DeletedObject } from '../../daemon/apimachinery/balsa/history.ts';
 import type { StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import { secrets } from '../../daemon/apimachinery/types/resources.ts';
 import type { Moment } from '../history/times.ts';
-import { type ApiObject, groupKind, read, resourcesOf, type Subject, subjectOf, type UndoApi } from './api.ts';
+import { type ApiObject, groupKind, read, resourceOfKind, type Subject, subjectOf, type UndoApi } from './api.ts';
 import { valueAt } from './cluster-fields.ts';
 import { listDeleted, planDeleted } from './contents.ts';
 import { type EarlierState, findState, NoEarlierStateError, stateAtMoment } from './earlier-state.ts';
@@ -29,8 +29,8 @@ const isRecordName = ({ name }: Release, secret = ''): boolean =>
 /** The Secrets in which Helm records the release's revisions, whether they exist or were deleted. */
 async function recordsOf(api: UndoApi, release: Release): Promise<{ subjects: Subject[]; present: ApiObject[] }> {
   const path = `/api/v1/namespaces/${encodeURIComponent(release.namespace)}`;
-  const selector = encodeURIComponent(`owner=helm,name=${release.name}`);
-  const present = (await read<{ items: ApiObject[] }>(api, `${path}/secrets?labelSelector=${selector}`))?.items ?? [];
+  const labelSelector = `owner=helm,name=${release.name}`;
+  const present = await api.items(secrets, { namespace: release.namespace, labelSelector });
   const deleted = (await listDeleted(api, path, 'after=0')).items.filter(({ resource }) => resource === 'secrets');
   const names = new Set([...present.map(({ metadata }) => metadata.name ?? ''), ...deleted.map(({ name }) => name)]);
   const own = [...names].filter((name) => isRecordName(release, name));
@@ -55,13 +55,13 @@ async function objectsElsewhere(api: UndoApi, release: Release, record: ApiObjec
   const items: DeletedObject[] = [];
   for (const document of parseAllDocuments(JSON.parse(json).manifest ?? '', { uniqueKeys: false })) {
     const { apiVersion = '', kind = '', metadata }: Partial<ApiObject> = document.toJS() ?? {};
-    if (!/^([\w.-]+\/)?\w+$/.test(apiVersion) || metadata?.name === undefined) continue;
-    const served = (await resourcesOf(api, apiVersion)).find((one) => one.kind === kind && !one.name.includes('/'));
+    if (metadata?.name === undefined) continue;
+    const served = await resourceOfKind(api, apiVersion, kind);
     const namespace = served?.namespaced ? (metadata.namespace ?? release.namespace) : '';
     if (served === undefined || namespace === release.namespace) continue;
 
-    const [version = '', group = ''] = apiVersion.split('/').reverse();
-    items.push({ group, resource: served.name, served: { version, kind }, namespace, name: metadata.name });
+    const { group, version, resource } = served;
+    items.push({ group, resource, served: { version, kind }, namespace, name: metadata.name });
   }
   return items;
 }
@@ -114,7 +114,7 @@ export async function planRelease(
   const records: Candidate[] = [];
   for (const subject of subjects)
     await stateAtMoment(api, subject, earlier.moment).then(
-      async (then) => records.push({ subject, earlier: then, present: await read(api, subject.path) }),
+      async (then) => records.push({ subject, earlier: then, present: await read(api, subject) }),
       (error: unknown) => (error instanceof NoEarlierStateError ? undefined : Promise.reject(error)),
     );
   const contents = new Set(records.map(({ earlier }) => valueAt(earlier.object, 'data', 'release')));

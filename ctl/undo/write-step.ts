@@ -3,7 +3,7 @@ import type { PersistentVolume, Service } from '../../daemon/apimachinery/types/
 import { selectedNode } from '../../daemon/apimachinery/volume-match.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { refusedAllocations } from './allocations.ts';
-import { type ApiObject, groupKind, read, type UndoApi } from './api.ts';
+import { type ApiObject, groupKind, read, type UndoApi, write } from './api.ts';
 import { refusalOf } from './caveats.ts';
 import { changesTo, restored, valueAt } from './cluster-fields.ts';
 import { isDefaultAccount } from './contents.ts';
@@ -30,7 +30,7 @@ async function send(
   const notes: string[] = [];
   for (;;) {
     try {
-      const stored = await api.write(subject.path, sent, isDryRun);
+      const stored = await write(api, subject, sent, isDryRun);
       const altered = changesTo(subject, sent, stored)
         .map(({ path }) => path)
         .filter((path) => notes.length === 0 || !/(odePort|clusterIPs?)$/.test(path));
@@ -38,7 +38,7 @@ async function send(
       return { stored, notes };
     } catch (error) {
       if (groupKind(sent) !== 'Service' || !hasStatus(error, grpcStatus.invalidArgument)) throw error;
-      const refused = await refusedAllocations(api, subject.path, sent as Service, present as Service | undefined);
+      const refused = await refusedAllocations(api, subject, sent as Service, present as Service | undefined);
       if (refused.length === 0) throw error;
       for (const { name, drop } of refused) {
         drop((sent as Service).spec);
@@ -63,7 +63,7 @@ export async function writeStep(api: UndoApi, step: Step, isDryRun = false): Pro
   const { subject, old, backup, lacksFiles } = step;
   if (lacksFiles !== undefined) throw new Error(lacksFiles);
   for (let attempt = 1; ; attempt++) {
-    const now = await read(api, subject.path);
+    const now = await read(api, subject);
     if (!isAsPlanned(step, now)) throw new Error('it has changed since the diff was made, and is left as it is');
     const refusal = refusalOf(old, now);
     if (refusal !== undefined) throw new Error(refusal);

@@ -1,5 +1,6 @@
 import { podsUsing } from '../../daemon/apimachinery/claim-users.ts';
-import type { PersistentVolume, Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import {
   acceptRequestFor,
   isMissing,
@@ -8,10 +9,9 @@ import {
 } from '../../daemon/volumes/directories/rules/volume.ts';
 import { awaitedDirectoryOf, describeOperation, operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import { isReplicated, replicationOf } from '../../daemon/volumes/replication/rules/record.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { type ConfirmFlags, checkLosses, confirmLosses, type Loss, permanent } from '../losses/report.ts';
-import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { changeImport, waitForImport } from './imports.ts';
 import { adoptCopy } from './second-copies.ts';
@@ -22,7 +22,7 @@ import { waitForNode } from './wait-for-node.ts';
 const runningPodLosses = (client: ControlClient, { spec }: PersistentVolume): Promise<Loss[]> =>
   checkLosses(async () => {
     const { namespace = '', name = '' } = spec.claimRef ?? {};
-    const users = podsUsing(await list<Pod>(client, { resource: 'pods', namespace }), name);
+    const users = podsUsing(await apiOf(client).items(resources.pods, { namespace: namespace || 'default' }), name);
     const loss = "If its directory is no longer at the volume's path, all that it writes is lost at its next start";
     return users
       .filter(({ status }) => status?.phase === 'Running')
@@ -76,8 +76,7 @@ export async function accept(
   await confirmLosses(await runningPodLosses(client, volume), flags);
   const annotations = { [makeRequestAnnotation]: String(acceptRequestFor(volume)) };
   const change = { metadata: { resourceVersion: volume.metadata.resourceVersion, annotations } };
-  const target = { resource: 'persistentvolumes', name, namespace: '' };
-  await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+  await apiOf(client).patch(resources.persistentvolumes, { name }, change, { type: 'merge' });
   await waitForNode(client, local, seconds, 'accepted', (now) => !isMissing(now));
   tell(flags, `volume ${name} accepted as it is on ${local.node}`, { ...local });
 }

@@ -1,7 +1,8 @@
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import { GrpcError, grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { GrpcError } from '../../daemon/transport/grpc/status.ts';
 import type { BackedUpClaimsResponse, CreateBackupRequest } from '../../proto/generated/balsa/control/v1/backups.ts';
 import type { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { BackupsClient, VolumesClient } from '../client/services.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
@@ -24,7 +25,7 @@ async function allClaims(client: BackupsClient, flags: BackupFlags): Promise<Bac
   const list = (namespace: string) => client.listClaims({ namespace });
   if (flags.namespace !== undefined && !flags.isNamespaceImplied) return list(flags.namespace);
   return list('').catch((error: unknown) =>
-    hasStatus(error, grpcStatus.permissionDenied) ? list(flags.namespace ?? 'default') : Promise.reject(error),
+    isForbidden(error) ? list(flags.namespace ?? 'default') : Promise.reject(error),
   );
 }
 
@@ -80,8 +81,7 @@ export async function backUp(clients: BackupClients, names: readonly string[], f
   }
   if (flags.all)
     await saveClusterSnapshot(clients.backups, flags).catch((error: unknown) => {
-      if (!hasStatus(error, grpcStatus.permissionDenied))
-        failures.push(`the cluster's snapshot was not saved: ${errorMessage(error)}`);
+      if (!isForbidden(error)) failures.push(`the cluster's snapshot was not saved: ${errorMessage(error)}`);
     });
   if (failures.length > 0) throw new Error(failures.join('\n'));
 }

@@ -3,8 +3,8 @@
 import { adviceWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import { divergedAdvice, divergedCause, importAdviceFor } from '../../daemon/health/rules/volumes.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { isReplicated } from '../../daemon/volumes/replication/rules/record.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { failedRestoreOf } from '../objects/missing-volumes.ts';
 import { oneLine } from '../output/terminal.ts';
@@ -66,7 +66,7 @@ export async function openDecisions(client: ControlClient): Promise<Decision[]> 
     const volumes = await listVolumes(client);
     return volumes.length === 0 ? [] : await decisionsOf(client, await volumeRows(client, volumes), volumes);
   } catch (error) {
-    if (hasStatus(error, grpcStatus.permissionDenied)) return [];
+    if (isForbidden(error)) return [];
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 // Takes the import of a volume on, once its files have been sent or given up.
 
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import {
   awaitedDirectoryOf,
@@ -10,14 +11,13 @@ import {
   outcomesOf,
   type VolumeOperation,
 } from '../../daemon/volumes/operations/rules/operation.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
-import { get, patch } from '../objects/objects.ts';
 
 const pollIntervalMs = 100;
 
 const read = (client: ControlClient, name: string): Promise<PersistentVolume> =>
-  get<PersistentVolume>(client, { resource: 'persistentvolumes', name });
+  apiOf(client).get(resources.persistentvolumes, { name });
 
 /** Changes nothing unless the volume still waits for its files. */
 export async function changeImport(
@@ -33,11 +33,7 @@ export async function changeImport(
     { op: 'test', path, value: volume.metadata.annotations?.[operationAnnotation] },
     { op: 'replace', path, value: JSON.stringify({ ...operation, waitingFor: undefined, ...change }) },
   ];
-  await patch(
-    client,
-    { resource: 'persistentvolumes', name, namespace: '' },
-    { type: PatchRequest_Type.JSON, patch: steps },
-  );
+  await apiOf(client).patch(resources.persistentvolumes, { name }, steps, { type: 'json' });
 }
 
 /** Resolves when pods may use the volume. */

@@ -2,6 +2,7 @@ import t from 'tap';
 import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { localPathObject } from '../../daemon/volumes/directories/rules/volume.ts';
 import { operationAnnotation } from '../../daemon/volumes/operations/rules/operation.ts';
+import { listingControl } from '../client/testing/listing-control.ts';
 import { printVolumes } from './list.ts';
 
 const placeOn = (node: string) => ({ volume: `pvc-${node}`, node, path: `/v/pvc-${node}_x_a` });
@@ -25,12 +26,10 @@ t.test(
       target: { ...placeOn('new'), node: 'third' },
     };
     items[0].metadata.annotations[operationAnnotation] = JSON.stringify(move);
+    const lists = listingControl({ persistentvolumes: items, nodes: new GrpcError(grpcStatus.permissionDenied, '') });
     const client = {
-      async get({ resource }) {
-        if (resource === 'nodes') throw new GrpcError(grpcStatus.permissionDenied, '');
-        return { body: Buffer.from(JSON.stringify({ kind: 'List', items })) };
-      },
       raw({ path }) {
+        if (!path.includes('/proxy/')) return lists.raw({ path });
         const body = {
           new: { volumes: [{ ...placeOn('new'), usedBytes: 2048, inodesUsed: 2 }] },
           old: { pods: [] },

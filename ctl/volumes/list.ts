@@ -1,17 +1,16 @@
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import { lookupIn, type NodeLookup } from '../../daemon/volumes/replication/rules/copy-health.ts';
 import { replicationHealth } from '../../daemon/volumes/replication/rules/health.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
-import { list } from '../objects/objects.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
-
 import { oneLine } from '../output/terminal.ts';
 import { decisionsOf, printDecisions } from './decisions.ts';
-
 import { copiesCell, replicationNotes } from './replication.ts';
 import { listVolumes, rowsOf } from './volume-rows.ts';
 
@@ -19,11 +18,13 @@ const headings = ['name', 'status', 'claim', 'reclaim', 'node', 'path', 'size', 
 const unknown = '<unknown>';
 
 const listNodes = (client: ControlClient): Promise<readonly Node[] | undefined> =>
-  list<Node>(client, { resource: 'nodes' }).catch((error: unknown) => {
-    if (!hasStatus(error, grpcStatus.permissionDenied)) throw error;
-    process.stderr.write('Warning: directories without a PersistentVolume are left out: you may not list nodes\n');
-    return undefined;
-  });
+  apiOf(client)
+    .items(resources.nodes)
+    .catch((error: unknown) => {
+      if (!isForbidden(error)) throw error;
+      process.stderr.write('Warning: directories without a PersistentVolume are left out: you may not list nodes\n');
+      return undefined;
+    });
 
 /** Returns the columns that come from the PersistentVolume. A leftover directory has no PersistentVolume, and so no reclaim policy. */
 function factsOf(volume: PersistentVolume | undefined, nodeNamed: NodeLookup) {

@@ -1,15 +1,15 @@
 // The volumes' part in `balsactl node drain`.
 
-import type { Node } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import { enforcesSize, sizeOf } from '../../daemon/volumes/directories/rules/size.ts';
 import { localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import type { ClaimName } from '../../daemon/volumes/entries/control-api/for-balsactl.ts';
 import type { NodeVolume } from '../../proto/generated/balsa/control/v1/nodes.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient, NodesClient, VolumesClient } from '../client/services.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
-import { get, list } from '../objects/objects.ts';
 import { follow } from './follow.ts';
 import { claimKey, type MovingVolume, type PlannedMove, planMoves } from './move-plan.ts';
 import { listVolumes } from './volume-rows.ts';
@@ -59,8 +59,8 @@ async function movingVolumes(control: ControlClient, found: readonly NodeVolume[
 
 async function plan(clients: Clients, node: string, flags: MoveAllFlags): Promise<PlannedMove[]> {
   const { control, nodes } = clients;
-  const nodeNamed = (name: string) => get<Node>(control, { resource: 'nodes', name });
-  const targets = flags.to ? [await nodeNamed(flags.to)] : await list<Node>(control, { resource: 'nodes' });
+  const nodeNamed = (name: string) => apiOf(control).get(resources.nodes, { name });
+  const targets = flags.to ? [await nodeNamed(flags.to)] : await apiOf(control).items(resources.nodes);
   return planMoves({
     source: await nodeNamed(node),
     volumes: await movingVolumes(control, await volumesOn(nodes, node)),

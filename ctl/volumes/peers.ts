@@ -1,21 +1,21 @@
 // Whether other instances of an application may have newer data than the backup of a lost node's claim.
 
 import { applicationWithPeers, type LostClaim, lookupAmong } from '../../daemon/apimachinery/balsa/operators.ts';
-import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
+import { apiOf } from '../client/api-client.ts';
+import { isForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
-import { list } from '../objects/objects.ts';
 
 export type PeerLookup = (lost: LostClaim) => string | undefined;
 
 /** Finds no peers for a user who may not list pods and StatefulSets. */
 export async function readPeers(client: ControlClient): Promise<PeerLookup> {
   try {
-    const pods = await list<Pod>(client, { resource: 'pods', allNamespaces: true });
-    const sets = await list(client, { resource: 'statefulsets', allNamespaces: true });
+    const pods = await apiOf(client).items(resources.pods);
+    const sets = await apiOf(client).items(resources.statefulsets);
     return (lost) => applicationWithPeers(lost, pods, lookupAmong(sets));
   } catch (error) {
-    if (hasStatus(error, grpcStatus.permissionDenied)) return () => undefined;
+    if (isForbidden(error)) return () => undefined;
     throw error;
   }
 }

@@ -1,20 +1,15 @@
 import t from 'tap';
 import { localPathObject, orphansAnnotation } from '../../daemon/volumes/directories/rules/volume.ts';
+import { listingControl } from '../client/testing/listing-control.ts';
 import { accept } from './accept.ts';
 import { remove, requestRemoval, waitForRemoval } from './remove.ts';
 
 const row = { volume: 'pvc-1', node: 'n1', path: '/v/pvc-1_team_db', status: 'Released', claim: '', reclaimPolicy: '' };
 const volume = { metadata: { name: 'pvc-1', resourceVersion: '7' }, spec: { hostPath: { path: row.path } } };
 
-/** A server that answers every list with `items`, and can do nothing else but `more`. */
+/** A server that answers each list of claims or volumes with `items`, and can do nothing else but `more`. */
 const listing = (items: object[] | Error, more = {}) =>
-  ({
-    async get() {
-      if (items instanceof Error) throw items;
-      return { body: Buffer.from(JSON.stringify({ kind: 'List', items })) };
-    },
-    ...more,
-  }) as never;
+  ({ ...listingControl({ persistentvolumeclaims: items, persistentvolumes: items }), ...more }) as never;
 
 t.test('a volume that may be in use is not removed', async (t) => {
   const claim = { metadata: { namespace: 'team', name: 'db' }, spec: { volumeName: 'pvc-1' } };
@@ -44,24 +39,20 @@ t.test('neither a stuck node nor a failed read counts as removed', async (t) => 
   await t.rejects(waitForRemoval(listing(new Error('unavailable')), row, 0), /unavailable/);
 });
 
-/** A server that has these objects, and fails every write. */
-const cluster = (objects: Record<string, object[]>) => ({
-  get: (request) => listing(objects[request.resource] ?? []).get(),
-});
 const reporting = (name: string, path: string) => ({
   metadata: { name, annotations: { [orphansAnnotation]: JSON.stringify([path]) } },
 });
 const bound = { ...localPathObject(row, {}), status: { phase: 'Bound' } };
 
 t.test('no directory is removed on a guess', async (t) => {
-  const twice = cluster({ nodes: [reporting('n1', row.path), reporting('n2', row.path)] });
+  const twice = listingControl({ nodes: [reporting('n1', row.path), reporting('n2', row.path)] });
   await t.rejects(remove(twice, 'pvc-1', 0, {}), /n1 and n2 both have pvc-1: choose one with --node/);
-  const split = cluster({ nodes: [reporting('n2', '/other/pvc-1_team_db')], persistentvolumes: [bound] });
+  const split = listingControl({ nodes: [reporting('n2', '/other/pvc-1_team_db')], persistentvolumes: [bound] });
   await t.rejects(remove(split, 'pvc-1', 0, { node: 'n2' }), /pvc-1 has another directory/);
 });
 
 t.test("a volume's data is given up only while its node reports it missing", async (t) => {
-  const healthy = cluster({ persistentvolumes: [bound] });
+  const healthy = listingControl({ persistentvolumes: [bound] });
   await t.rejects(accept(healthy, 'pvc-1', 0, {}), /n1 does not report pvc-1 as missing: nothing was changed/);
   await t.rejects(accept(healthy, 'pvc-1', 0, { node: 'n2' }), /n2 reports no copy of pvc-1/);
 });

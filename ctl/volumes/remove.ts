@@ -1,4 +1,5 @@
-import type { PersistentVolume, PersistentVolumeClaim } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import {
   directoryRemoved,
   isMissing,
@@ -7,12 +8,10 @@ import {
   usesDirectory,
 } from '../../daemon/volumes/directories/rules/volume.ts';
 import { hasAnyCopyOn } from '../../daemon/volumes/replication/rules/node-rights.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { type ConfirmFlags, confirmLosses, permanent, warnOfLosses } from '../losses/report.ts';
-import { list, patch } from '../objects/objects.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
-
 import { discardCopy } from './second-copies.ts';
 import { isSecondCopy, listVolumes, notFound, type VolumeRow, volumeRows } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';
@@ -20,7 +19,7 @@ import { waitForNode } from './wait-for-node.ts';
 /** Gives the directory a Released volume with the policy Delete: the controller and the node do the rest. */
 export async function requestRemoval(client: ControlClient, row: VolumeRow, volumes: readonly PersistentVolume[]) {
   const { volume: name, path } = row;
-  const claims = await list<PersistentVolumeClaim>(client, { resource: 'persistentvolumeclaims', allNamespaces: true });
+  const claims = await apiOf(client).items(resources.persistentvolumeclaims);
   // A node can report a directory for a claim that has no volume yet, and the claim would be bound to the order.
   const claim = claims.find(({ metadata, spec }) => (spec.volumeName || `pvc-${metadata.uid}`) === name)?.metadata;
   if (claim !== undefined)
@@ -34,8 +33,7 @@ export async function requestRemoval(client: ControlClient, row: VolumeRow, volu
       throw new Error(`${name} is ${row.status}: only a Released volume can be removed`);
     const metadata = { resourceVersion: existing.metadata.resourceVersion };
     const change = { metadata, spec: { persistentVolumeReclaimPolicy: 'Delete' } };
-    const target = { resource: 'persistentvolumes', name, namespace: '' };
-    await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+    await apiOf(client).patch(resources.persistentvolumes, { name }, change, { type: 'merge' });
     return;
   }
   const volume = localPathObject(row, {

@@ -2,6 +2,7 @@
 
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { isSilent, nodeLossCondition } from '../../daemon/node-loss/rules/node-loss.ts';
 import { lookupIn } from '../../daemon/volumes/replication/rules/copy-health.ts';
 import {
@@ -13,10 +14,10 @@ import {
 } from '../../daemon/volumes/replication/rules/health.ts';
 import { replicationAnnotation } from '../../daemon/volumes/replication/rules/record.ts';
 import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { fewServersCaveat } from '../losses/few-servers.ts';
 import { ifReadable } from '../losses/report.ts';
-import { list } from '../objects/objects.ts';
 import { formatColumns } from '../output/columns.ts';
 import { oneLine } from '../output/terminal.ts';
 import { listVolumes } from './volume-rows.ts';
@@ -41,7 +42,7 @@ export async function replicatedAmong(
 ): Promise<ReplicatedVolume[]> {
   if (volumes.every(({ metadata }) => metadata.annotations?.[replicationAnnotation] === undefined)) return [];
 
-  const nodes = await ifReadable(list<Node>(client, { resource: 'nodes' }));
+  const nodes = await ifReadable(apiOf(client).items(resources.nodes));
   const nodeNamed = lookupIn(
     nodes?.map((node) => (notReady.includes(node.metadata.name ?? '') ? asSilent(node) : node)),
   );

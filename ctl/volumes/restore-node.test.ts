@@ -2,6 +2,7 @@ import t from 'tap';
 import { node, pod } from '../../daemon/apimachinery/testing/objects.ts';
 import { localPathObject } from '../../daemon/volumes/directories/rules/volume.ts';
 import { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
+import { listingControl } from '../client/testing/listing-control.ts';
 import { restoreNode } from './restore-node.ts';
 
 const ownerReferences = [{ apiVersion: 'example.org/v1', kind: 'Database', name: 'db', uid: 'db', controller: true }];
@@ -25,18 +26,15 @@ t.test("before it asks, a node's restore names the claims whose other instances 
       status: { phase: 'Bound' },
     })),
   };
-  const control = {
-    get: async ({ resource }) => ({
-      body: Buffer.from(JSON.stringify({ kind: 'List', items: objects[resource] ?? [] })),
-    }),
-  };
   const all = lost.map((name) => VolumeBackup.create({ volume: `pvc-${name}`, time: '2030-01-01T00:00:00Z' }));
   const backups = { list: async () => ({ backups: all, warnings: [] }) };
   const flags = { fromNode: 'b', to: 'a' };
   t.intercept(process.stdin, 'isTTY', { value: false });
 
   const [stdout, stderr] = [process.stdout, process.stderr].map((stream) => t.capture(stream, 'write', () => true));
-  const outcome = await restoreNode(control as never, { backups } as never, flags).catch(({ message }) => message);
+  const outcome = await restoreNode(listingControl(objects) as never, { backups } as never, flags).catch(
+    ({ message }) => message,
+  );
   const said = stderr.args().join('');
   for (const writes of [stdout, stderr]) writes.restore();
   t.match(outcome, /nothing was changed/);

@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { adviceWithPeers } from '../../daemon/apimachinery/balsa/operators.ts';
 import { isNodeReady } from '../../daemon/apimachinery/conditions.ts';
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf } from '../../daemon/apimachinery/volume-match.ts';
 import { confirm } from '../../daemon/lib/confirm.ts';
@@ -27,8 +28,8 @@ import { describeOperation, operationOf, withoutOperation } from '../../daemon/v
 import { operationFor } from '../../daemon/volumes/operations/rules/operation-writes.ts';
 import type { VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
 import { VolumeOperation } from '../../proto/generated/balsa/control/v1/volumes.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient, VolumesClient } from '../client/services.ts';
-import { list } from '../objects/objects.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
 import { type OutputFlags, serialize } from '../output/output.ts';
 import type { BackupClients } from './backup.ts';
@@ -83,7 +84,7 @@ export async function followRestores(client: VolumesClient, ordered: readonly Vo
 
 /** Returns the target. Throws unless the order is possible now. */
 async function checkNodes(client: ControlClient, { fromNode, to }: RestoreNodeFlags): Promise<Node> {
-  const nodes = await list<Node>(client, { resource: 'nodes' });
+  const nodes = await apiOf(client).items(resources.nodes);
   const [source, target] = [fromNode, to].map((name) => nodes.find(({ metadata }) => metadata.name === name));
   if (fromNode !== to && isNodeReady(source))
     throw new Error(
@@ -109,8 +110,8 @@ async function lostVolumes(control: ControlClient, { backups }: BackupClients, f
   const volumes = onNode.filter((volume) => from !== to || isMissing(volume) || operationOf(volume)?.isRecovery);
   if (volumes.length === 0)
     throw new Error(`node ${from} has no ${from === to ? 'Missing' : 'bound'} volume: see balsactl volume list`);
-  const classes = await list<StorageClass>(control, { resource: 'storageclasses' });
-  const nodes = await list<Node>(control, { resource: 'nodes' });
+  const classes = await apiOf(control).items(resources.storageclasses);
+  const nodes = await apiOf(control).items(resources.nodes);
   const all = await backupsOf(backups, '', '');
   // If only some volumes of a node are missing, its other volumes keep their present files.
   const kept = onNode.filter((volume) => !volumes.includes(volume)).map(({ metadata }) => metadata.name ?? '');
@@ -159,8 +160,8 @@ function requireFreeSpace(node: Node, lost: readonly LostVolume[]): void {
 
 /** An identical restore in flight is followed, so an interrupted command can be repeated. */
 async function order(client: ControlClient, { volume: shown, namespace, claim, target, backup }: LostVolume) {
-  const request = { resource: 'persistentvolumes', fieldSelector: `metadata.name=${shown.metadata.name}` };
-  const [volume] = await list<PersistentVolume>(client, request);
+  const fieldSelector = `metadata.name=${shown.metadata.name}`;
+  const [volume] = await apiOf(client).items(resources.persistentvolumes, { fieldSelector });
   if (volume?.metadata.uid !== shown.metadata.uid || localPathOf(volume!)?.node !== localPathOf(shown)?.node)
     throw new Error('it has changed meanwhile');
   let operation = operationOf(volume!);

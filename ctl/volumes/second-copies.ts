@@ -1,6 +1,7 @@
 // `balsactl volume accept --node` and `volume remove --node`, for a copy of a volume on another node.
 
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { acceptRequestFor, localPathOf } from '../../daemon/volumes/directories/rules/volume.ts';
 import {
   operationAnnotation,
@@ -9,9 +10,8 @@ import {
   type VolumeOperation,
 } from '../../daemon/volumes/operations/rules/operation.ts';
 import { type OperationSpec, operationFor } from '../../daemon/volumes/operations/rules/operation-writes.ts';
-import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
-import { patch } from '../objects/objects.ts';
 import type { VolumeRow } from './volume-rows.ts';
 import { waitForNode } from './wait-for-node.ts';
 
@@ -23,8 +23,7 @@ export async function writeOperation(
 ) {
   const annotations = { [operationAnnotation]: JSON.stringify(operation) };
   const change = { metadata: { resourceVersion: metadata.resourceVersion, annotations } };
-  const target = { resource: 'persistentvolumes', name: metadata.name ?? '', namespace: '' };
-  await patch(client, target, { type: PatchRequest_Type.MERGE, patch: change });
+  await apiOf(client).patch(resources.persistentvolumes, { name: metadata.name ?? '' }, change, { type: 'merge' });
 }
 
 async function carryOut(

@@ -1,4 +1,5 @@
 import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { statusOfOrphan } from '../../daemon/health/rules/volumes.ts';
 import { tryParseReport } from '../../daemon/lib/report-shape.ts';
 import { nodeMatchesVolume } from '../../daemon/volumes/directories/rules/node-match.ts';
@@ -13,9 +14,9 @@ import {
   usesDirectory,
 } from '../../daemon/volumes/directories/rules/volume.ts';
 import { leftoversAnnotation, operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
-import { list } from '../objects/objects.ts';
 
 export interface VolumeRow extends Orphan {
   /** The phase of its PersistentVolume, or `Missing`; for another directory, see `statusOfOrphan`. */
@@ -27,7 +28,7 @@ export interface VolumeRow extends Orphan {
 }
 
 export const listVolumes = (client: ControlClient): Promise<readonly PersistentVolume[]> =>
-  list<PersistentVolume>(client, { resource: 'persistentvolumes' });
+  apiOf(client).items(resources.persistentvolumes);
 
 function reportedOrphans(node: Node): Orphan[] {
   try {
@@ -49,7 +50,7 @@ const leftoversOf = ({ metadata }: Node): Orphan[] =>
 export const isSecondCopy = ({ status }: VolumeRow): boolean => ['Superseded', 'Diverged'].includes(status);
 
 export const volumeRows = async (client: ControlClient, volumes: readonly PersistentVolume[]): Promise<VolumeRow[]> =>
-  rowsOf(volumes, await list<Node>(client, { resource: 'nodes' }));
+  rowsOf(volumes, await apiOf(client).items(resources.nodes));
 
 /** Without `nodes`, only the directories of PersistentVolumes. */
 export function rowsOf(volumes: readonly PersistentVolume[], nodes: readonly Node[] | undefined): VolumeRow[] {

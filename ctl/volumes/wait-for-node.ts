@@ -1,8 +1,9 @@
 import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { pollUntil } from '../../daemon/lib/retry.ts';
 import { type LocalPath, makeRequestOf } from '../../daemon/volumes/directories/rules/volume.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
-import { list } from '../objects/objects.ts';
 
 const pollIntervalMs = 500;
 
@@ -14,8 +15,8 @@ export async function waitForNode(
   what: string,
   isDone: (volume: PersistentVolume) => boolean,
 ): Promise<void> {
-  const request = { resource: 'persistentvolumes', fieldSelector: `metadata.name=${name}` };
-  const [volume] = await pollUntil(() => list<PersistentVolume>(client, request), {
+  const request = { fieldSelector: `metadata.name=${name}` };
+  const [volume] = await pollUntil(() => apiOf(client).items(resources.persistentvolumes, request), {
     intervalMs: pollIntervalMs,
     timeoutMs: seconds * 1000,
     isDone: ([found]) => found === undefined || isDone(found),

@@ -1,4 +1,10 @@
-import type { Resource } from '../apimachinery/resource.ts';
+import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
+
+/** What a request needs to know of a resource. Discovery tells as much. */
+export type Addressable<T extends KubernetesObject = KubernetesObject> = Pick<
+  Resource<T>,
+  'group' | 'version' | 'resource' | 'namespaced' | '__object'
+>;
 
 export interface ResourcePath {
   readonly namespace?: string;
@@ -7,7 +13,7 @@ export interface ResourcePath {
 }
 
 /** The URL path of a resource's collection, of one object, or of a subresource of it. */
-export function resourcePath(resource: Resource, { namespace, name, subresource }: ResourcePath = {}): string {
+export function resourcePath(resource: Addressable, { namespace, name, subresource }: ResourcePath = {}): string {
   const root = resource.group === '' ? `/api/${resource.version}` : `/apis/${resource.group}/${resource.version}`;
   const scope = resource.namespaced && namespace ? `/namespaces/${encodeURIComponent(namespace)}` : '';
   const object = name === undefined ? '' : `/${encodeURIComponent(name)}`;

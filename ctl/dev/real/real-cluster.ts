@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { pollUntil } from '../../../daemon/lib/retry.ts';
+import { apiOf } from '../../client/api-client.ts';
 import { connect } from '../../client/connection.ts';
-import { rawJson } from '../../client/raw.ts';
 import type { ClusterState, Shape } from '../state.ts';
 import { hasProcesses, removeCgroups } from './cgroups.ts';
 import { createNetwork, hostForwards, removeNetwork } from './network.ts';
@@ -19,8 +20,8 @@ async function joinOptions(kubeconfig: string): Promise<NodeJS.ProcessEnv> {
 /** Pods are refused until the controllers have created their ServiceAccount. */
 async function waitForDefaultAccount(kubeconfig: string, signal: AbortSignal): Promise<void> {
   using client = connect({ kubeconfig });
-  const path = '/api/v1/namespaces/default/serviceaccounts';
-  const hasAccount = async (): Promise<boolean> => (await rawJson<{ items: unknown[] }>(client, path)).items.length > 0;
+  const hasAccount = async (): Promise<boolean> =>
+    (await apiOf(client).items(resources.serviceaccounts, { namespace: 'default' })).length > 0;
   await pollUntil(hasAccount, { intervalMs: 100, signal });
 }
 

@@ -134,7 +134,7 @@ async function missingObjects({ target, survey, stored }: Comparison): Promise<D
 async function accessDifferences({ target, survey: { fates } }: Comparison): Promise<Difference[]> {
   const [old, expected, found] = [oldPolicyOf(fates), expectedPolicyOf(fates), [] as RbacObject[]];
   for (const type of [clusterroles, roles, clusterrolebindings, rolebindings])
-    for (const object of await target.list(type)) found.push({ ...object, kind: type.kind });
+    for (const object of await target.list<KubernetesObject>(type)) found.push({ ...object, kind: type.kind });
   const counts = (one: RbacObject): boolean =>
     one.roleRef === undefined || old.has(describeObject(one)) || expected.has(describeObject(one));
   const told = new Set(accessChanges(fates, expected));

@@ -6,17 +6,17 @@
 
 import { join } from 'node:path';
 import { isConditionTrue, isPodTerminal } from '../../../daemon/apimachinery/conditions.ts';
-import type { Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
-import type { CronJob, Job } from '../../../daemon/apimachinery/types/batch-v1.ts';
-import type { Node, Pod } from '../../../daemon/apimachinery/types/core-v1.ts';
+import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import type { Node } from '../../../daemon/apimachinery/types/core-v1.ts';
+import * as resources from '../../../daemon/apimachinery/types/resources.ts';
+import type { Addressable } from '../../../daemon/client/resource-path.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { ImagesService } from '../../../proto/generated/balsa/control/v1/images.ts';
+import { apiOf } from '../../client/api-client.ts';
 import { type ConnectionFlags, clientBeside, connect } from '../../client/connection.ts';
 import { retrying } from '../../client/outage.ts';
-import { rawJson } from '../../client/raw.ts';
 import type { ControlClient, ImagesClient } from '../../client/services.ts';
 import { chooseUploadRoute } from '../../cluster/image-upload.ts';
-import { list } from '../../objects/objects.ts';
 import { escapeControls } from '../../output/terminal.ts';
 import type { VolumeFlags } from '../volumes/plan.ts';
 import { findSuccessor, oldDataDir, oldNodeName } from './old-node.ts';
@@ -50,14 +50,21 @@ export interface ImageReport {
 const repeat = 'run as root on this machine: balsactl migrate volumes';
 
 async function readUsers(control: ControlClient): Promise<ImageUser[]> {
-  const all = <T extends Pod | Deployment | Job | CronJob>(resource: string): Promise<readonly T[]> =>
-    retrying(() => list<T>(control, { resource, allNamespaces: true }));
-  const workloads = ['deployments.apps', 'statefulsets.apps', 'daemonsets.apps', 'replicationcontrollers'];
+  const all = <T extends KubernetesObject>(resource: Addressable<T>): Promise<T[]> =>
+    retrying(() => apiOf(control).items(resource));
+  const workloads = [
+    resources.deployments,
+    resources.statefulsets,
+    resources.daemonsets,
+    resources.replicationcontrollers,
+  ];
   return [
-    ...(await all<Pod>('pods')).filter((pod) => !isPodTerminal(pod)),
-    ...(await Promise.all(workloads.map(all<Deployment>))).flat().map(({ spec }) => spec?.template),
-    ...(await all<Job>('jobs.batch')).filter(({ status }) => !status?.completionTime).map(({ spec }) => spec?.template),
-    ...(await all<CronJob>('cronjobs.batch')).map(({ spec }) => spec?.jobTemplate.spec?.template),
+    ...(await all(resources.pods)).filter((pod) => !isPodTerminal(pod)),
+    ...(await Promise.all(workloads.map(all<KubernetesObject & { spec?: { template?: ImageUser } }>)))
+      .flat()
+      .map(({ spec }) => spec?.template),
+    ...(await all(resources.jobs)).filter(({ status }) => !status?.completionTime).map(({ spec }) => spec?.template),
+    ...(await all(resources.cronjobs)).map(({ spec }) => spec?.jobTemplate.spec?.template),
   ].filter((user) => user !== undefined);
 }
 
@@ -80,7 +87,7 @@ async function kubeletsOf(
     },
     async disk(node) {
       const path = `/api/v1/nodes/${node}/proxy/stats/summary?only_cpu_and_memory=true`;
-      return (await rawJson<{ node: { runtime: { imageFs: ImageDisk } } }>(control, path)).node.runtime.imageFs;
+      return (await apiOf(control).json<{ node: { runtime: { imageFs: ImageDisk } } }>(path)).node.runtime.imageFs;
     },
     startUpload: await chooseUploadRoute(connection, client),
   };
@@ -116,7 +123,7 @@ export async function copyImages(connection: ConnectionFlags, flags: ImageFlags)
     const oldNode = flags.oldNode ?? (await oldNodeName(dataDir));
     if (flags.oldNodes?.includes(oldNode) === false)
       throw new Error(`this machine's node ${oldNode} is not in the export`);
-    const nodes = await retrying(() => list<Node>(control, { resource: 'nodes' }));
+    const nodes = await retrying(() => apiOf(control).items(resources.nodes));
     if (nodes.length === 0) throw new Error('the cluster has no nodes');
     const names = nodes.map(({ metadata }) => metadata.name ?? '');
     const planned = planImages(images, await readUsers(control), names, await findSuccessor(dataDir, nodes, flags));

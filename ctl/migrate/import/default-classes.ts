@@ -26,10 +26,10 @@ export async function keepDefaultClasses(
       .sort((one, other) => createdAt(other) - createdAt(one));
     // The switch to Traefik hands the mark over itself.
     if (old === undefined || !moved.has(old.metadata?.uid) || isOfTraefikRelease(old)) continue;
-    for (const found of await target.list(type)) {
+    for (const found of await target.list<KubernetesObject>(type)) {
       if (!isDefault(found) || moved.has(found.metadata?.uid)) continue;
       const annotations = { ...found.metadata?.annotations, [annotation]: 'false' };
-      await target.store(type, { ...found, metadata: { ...found.metadata, annotations } });
+      await target.store<KubernetesObject>(type, { ...found, metadata: { ...found.metadata, annotations } });
     }
   }
 }

@@ -28,7 +28,7 @@ import { Notes } from './notes.ts';
 import { requireNoOldPods } from './old-pods.ts';
 import type { TypedObject } from './plan.ts';
 import { requireAllServers, requireNewCluster } from './preconditions.ts';
-import { type Target, targetOf } from './target.ts';
+import { Target } from './target.ts';
 import { endExemptions } from './webhooks.ts';
 
 export interface ImportFlags extends OutputFlags, VolumeFlags {
@@ -107,7 +107,7 @@ export async function importCluster(program: Command, file: string, flags: Impor
       exported,
       survey: surveyOf(exported),
       client,
-      target: targetOf(client, idOf(exported)),
+      target: new Target(client, idOf(exported)),
       notes: new Notes(),
     };
     const stored = await importObjects(run, clientBeside(client, ImportsService), file);

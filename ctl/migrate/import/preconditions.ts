@@ -1,6 +1,7 @@
 // The conditions that the new cluster must meet before an import writes anything.
 
 import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
+import type { Resource } from '../../../daemon/apimachinery/resource.ts';
 import {
   cronjobs,
   daemonsets,
@@ -20,7 +21,15 @@ import type { Target } from './target.ts';
 const pollMs = 1000;
 /** A busy server may miss a poll. */
 const silenceTimeoutMs = 20_000;
-const workloads = [persistentvolumeclaims, deployments, statefulsets, daemonsets, cronjobs, jobs, pods];
+const workloads: readonly Resource[] = [
+  persistentvolumeclaims,
+  deployments,
+  statefulsets,
+  daemonsets,
+  cronjobs,
+  jobs,
+  pods,
+];
 
 /** The hold stops all self-healing, so it is not for a cluster that is in use. Add-ons and static pods may be there. */
 export async function requireNewCluster(target: Target): Promise<void> {

@@ -1,51 +1,54 @@
-// The new cluster, as an import reads and writes it through the control API.
+// The new cluster of an import. Its requests outlast an outage, since the controllers are paused until the import ends.
 
+import { unlessNotFound } from '../../../daemon/apimachinery/api-error.ts';
 import type { KubernetesObject, ObjectList } from '../../../daemon/apimachinery/resource.ts';
-import { collectionPath } from '../../../daemon/rpc/resource-lookup.ts';
+import type { ListOptions } from '../../../daemon/client/api-client.ts';
+import type { Addressable } from '../../../daemon/client/resource-path.ts';
 import { grpcStatus } from '../../../daemon/transport/grpc/status.ts';
-import { PatchRequest_Type } from '../../../proto/generated/balsa/control/v1/control.ts';
+import { apiOf, type ControlApi } from '../../client/api-client.ts';
 import { retrying } from '../../client/outage.ts';
-import { rawText } from '../../client/raw.ts';
 import type { ControlClient } from '../../client/services.ts';
-import { parseIfFound, patch, write } from '../../objects/objects.ts';
-import { type ResourceType, resourceName } from '../export-file.ts';
-
-export interface Target {
-  /** Empty if the cluster does not serve the type. */
-  list<T extends KubernetesObject>(type: ResourceType): Promise<T[]>;
-  serves(type: ResourceType): Promise<boolean>;
-  /** Creates or replaces the object verbatim, and returns it as stored. Works only while the controllers are paused. */
-  store<T extends KubernetesObject>(type: ResourceType, object: T): Promise<T>;
-  /** An ordinary merge patch, which passes admission. */
-  patch(type: ResourceType, object: KubernetesObject, patch: object): Promise<void>;
-}
 
 const pageSize = 200;
 
-export function targetOf(client: ControlClient, importId: string): Target {
-  const page = <T extends KubernetesObject>(type: ResourceType, query: string): Promise<ObjectList<T> | undefined> =>
-    parseIfFound(retrying(() => rawText(client, `${collectionPath(type, undefined)}?${query}`)));
-  return {
-    async list<T extends KubernetesObject>(type: ResourceType) {
-      const items: T[] = [];
-      let token = '';
-      do {
-        const found = await page<T>(type, `limit=${pageSize}&continue=${encodeURIComponent(token)}`);
-        items.push(...(found?.items ?? []));
-        token = found?.metadata.continue ?? '';
-      } while (token !== '');
-      return items;
-    },
-    serves: async (type) => (await page(type, 'limit=1')) !== undefined,
-    store<T extends KubernetesObject>(type: ResourceType, object: T) {
-      const { namespace = '', name = '' } = object.metadata ?? {};
-      const query = `import=${importId}&fieldManager=balsactl-import&fieldValidation=Ignore`;
-      const path = `${collectionPath(type, namespace)}/${encodeURIComponent(name)}?${query}`;
-      return retrying(() => write(client, 'PUT', path, object), grpcStatus.aborted);
-    },
-    async patch(type, { metadata: { namespace = '', name = '' } = {} }, change) {
-      const reference = { resource: resourceName(type), namespace, name };
-      await retrying(() => patch(client, reference, { type: PatchRequest_Type.MERGE, patch: change }));
-    },
-  };
+export class Target {
+  readonly #api: ControlApi;
+  readonly #importId: string;
+
+  constructor(client: ControlClient, importId: string) {
+    this.#api = apiOf(client, { isExact: true });
+    this.#importId = importId;
+  }
+
+  /** Empty if the cluster does not serve the type. */
+  async list<T extends KubernetesObject>(type: Addressable<T>): Promise<T[]> {
+    const items: T[] = [];
+    let page: ObjectList<T> | undefined;
+    do {
+      page = await this.#page(type, { limit: pageSize, continue: page?.metadata.continue });
+      items.push(...(page?.items ?? []));
+    } while (page?.metadata.continue);
+    return items;
+  }
+
+  async serves(type: Addressable): Promise<boolean> {
+    return (await this.#page(type, { limit: 1 })) !== undefined;
+  }
+
+  /** Creates or replaces the object verbatim, and returns it as stored. Works only while the controllers are paused. */
+  store<T extends KubernetesObject>(type: Addressable<T>, object: T): Promise<T> {
+    const parameters = { import: this.#importId };
+    const options = { parameters, fieldManager: 'balsactl-import', fieldValidation: 'Ignore' } as const;
+    return retrying(() => this.#api.update(type, object, options), grpcStatus.aborted);
+  }
+
+  /** An ordinary merge patch, which passes admission. */
+  async patch(type: Addressable, { metadata }: KubernetesObject, change: object): Promise<void> {
+    const key = { namespace: metadata?.namespace, name: metadata?.name ?? '' };
+    await retrying(() => this.#api.patch(type, key, change, { type: 'merge' }));
+  }
+
+  #page<T extends KubernetesObject>(type: Addressable<T>, options: ListOptions): Promise<ObjectList<T> | undefined> {
+    return unlessNotFound(retrying(() => this.#api.list(type, options)));
+  }
 }

@@ -2,6 +2,7 @@ import t from 'tap';
 import { localPathOf } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { blockingOperationOf } from '../../../daemon/volumes/operations/rules/operation.ts';
 import { withoutRememberedOperation } from '../../../daemon/volumes/operations/rules/remembered-operations.ts';
+import { listingControl } from '../../client/testing/listing-control.ts';
 import { exportOf, object } from '../testing/old-cluster.ts';
 import { planVolumes } from './plan.ts';
 
@@ -45,10 +46,8 @@ function volume(name, spec = {}, { provisioner = 'rancher.io/local-path', phase 
 }
 
 function plan(objects, { nodes = [newNode('n')], stored = [], classes = [], ...flags } = {}) {
-  const get = async ({ resource }) => ({
-    body: Buffer.from(JSON.stringify({ kind: 'List', items: { nodes, storageclasses: classes }[resource] ?? stored })),
-  });
-  return planVolumes(exportOf(objects), { get }, flags);
+  const control = listingControl({ nodes, storageclasses: classes, persistentvolumes: stored });
+  return planVolumes(exportOf(objects), control, flags);
 }
 
 t.test("a provisioner's volume waits on the only node for its files", async (t) => {

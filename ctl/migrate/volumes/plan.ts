@@ -2,7 +2,12 @@
 
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../daemon/apimachinery/types/core-v1.ts';
-import { nodes, persistentvolumeclaims, persistentvolumes } from '../../../daemon/apimachinery/types/resources.ts';
+import {
+  nodes,
+  persistentvolumeclaims,
+  persistentvolumes,
+  storageclasses,
+} from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
 import { classOf, selectedNode } from '../../../daemon/apimachinery/volume-match.ts';
 import { isBelow } from '../../../daemon/host/mount-table.ts';
@@ -13,9 +18,9 @@ import {
   volumesDirectoryIn,
 } from '../../../daemon/volumes/directories/rules/volume.ts';
 import { replicatesVolumes } from '../../../daemon/volumes/replication/rules/placement.ts';
+import { apiOf } from '../../client/api-client.ts';
 import type { ControlClient } from '../../client/services.ts';
 import { UsageError } from '../../command-line/usage-error.ts';
-import { list } from '../../objects/objects.ts';
 import { listVolumes } from '../../volumes/volume-rows.ts';
 import { objectsOf } from '../export-file.ts';
 import { type CopyFlags, whyNoCopyCanStart } from './copy.ts';
@@ -102,8 +107,8 @@ export async function planVolumes(exported: Exported, target: ControlClient, fla
   if (flags.volumeDir !== undefined && !isAbsolute(flags.volumeDir))
     throw new UsageError(`--volume-dir ${flags.volumeDir}: write an absolute path`);
   const { copied, others, warnings } = oldVolumesOf(exported);
-  const [newNodes, stored] = await Promise.all([list<Node>(target, { resource: 'nodes' }), listVolumes(target)]);
-  const classes = await list<StorageClass>(target, { resource: 'storageclasses' });
+  const [newNodes, stored] = await Promise.all([apiOf(target).items(nodes), listVolumes(target)]);
+  const classes = await apiOf(target).items(storageclasses);
   const oldNodes = objectsOf<Node>(exported, nodes);
   const namesOf = (all: readonly Node[]): string[] => all.map(({ metadata }) => metadata.name ?? '');
   const oldNames = [...new Set([...namesOf(oldNodes), ...copied.map(({ from }) => from.node)])];

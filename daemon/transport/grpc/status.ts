@@ -33,8 +33,15 @@ export class GrpcError extends Error {
   }
 }
 
-export const hasStatus = (error: unknown, ...statuses: readonly number[]): boolean =>
-  error instanceof GrpcError && statuses.includes(error.status);
+/** Returns the failed call that `error` is, or that it stands for, as the errors of balsactl's ApiClient do. */
+export function grpcErrorOf(error: unknown): GrpcError | undefined {
+  return error instanceof GrpcError ? error : (error as { grpcError?: GrpcError } | undefined)?.grpcError;
+}
+
+export function hasStatus(error: unknown, ...statuses: readonly number[]): boolean {
+  const call = grpcErrorOf(error);
+  return call !== undefined && statuses.includes(call.status);
+}
 
 /** How a call ends: one of `grpcStatus`, and why. */
 export interface CallStatus {

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCluster } from 'balsa/testing';
 import t from 'tap';
+import { apiOf } from '../../../ctl/client/api-client.ts';
 import { connect } from '../../../ctl/client/connection.ts';
-import { rawText } from '../../../ctl/client/raw.ts';
 import { traceObject } from '../../../ctl/trace/trace.ts';
 import { pod } from '../../../daemon/apimachinery/testing/objects.ts';
 import { until } from '../../../daemon/lib/testing/eventually.ts';
@@ -142,17 +142,17 @@ t.test('trace of a deleted pod, and for a user who may read only pods', async (t
   using client = connect({ kubeconfig: cluster.kubeconfigPath });
   const [{ metadata }] = await cluster.get('pods');
   const reference = { resource: 'pod', name: metadata.name, namespace: '' };
-  const onlyPods = (path: string) =>
-    /\/namespaces\/default\/(?!pods)/.test(path)
-      ? Promise.reject(new GrpcError(grpcStatus.permissionDenied, ''))
-      : rawText(client, path);
-  const restricted = await traceObject(onlyPods, reference);
+  const raw: typeof client.raw = (request, options) => {
+    if (/\/namespaces\/default\/(?!pods)/.test(request.path)) throw new GrpcError(grpcStatus.permissionDenied, '');
+    return client.raw(request, options);
+  };
+  const restricted = await traceObject(apiOf({ ...client, raw }), reference);
   t.equal(names(restricted), 'create schedule admit sandbox start ready');
   t.match(restricted.notes.join(), 'you may not read events');
 
   await sh(`balsactl delete pod/${metadata.name}`);
   await cluster.waitFor(`pod/${metadata.name}`, 'deleted');
-  const deleted = await traceObject((path) => rawText(client, path), reference);
+  const deleted = await traceObject(apiOf(client), reference);
   t.match(names(deleted), /create schedule admit sandbox pull start ready endpoint$/);
   t.match([deleted.isFinished, deleted.notes], [true, ['the pod is deleted']]);
   const isReady = ({ status }) => status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');

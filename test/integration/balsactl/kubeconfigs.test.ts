@@ -11,11 +11,11 @@ import { startCluster } from 'balsa/testing';
 import t from 'tap';
 import { WebSocket } from 'ws';
 import { parse, stringify } from 'yaml';
+import { apiOf } from '../../../ctl/client/api-client.ts';
 import { connect } from '../../../ctl/client/connection.ts';
-import { isAlreadyExists } from '../../../ctl/client/errors.ts';
 import { whoAmI } from '../../../ctl/client/who-am-i.ts';
 import { subprotocol } from '../../../ctl/console/protocol.ts';
-import { write as writeObject } from '../../../ctl/objects/objects.ts';
+import * as resources from '../../../daemon/apimachinery/types/resources.ts';
 import { readKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { root } from '../../docs/pages.ts';
@@ -87,8 +87,7 @@ const pluginRuns = (): unknown[] =>
 async function userOfBalsactl(kubeconfig: string): Promise<unknown> {
   try {
     using client = connect({ kubeconfig });
-    const path = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
-    const review = await writeObject(client, 'POST', path, { status: undefined });
+    const review = await apiOf(client).create(resources.selfsubjectreviews, {});
     return review.status.userInfo;
   } catch (error) {
     return errorMessage(error);
@@ -178,14 +177,14 @@ t.test("proxy-url leads to the API's port", async (t) => {
 
 t.test('a name that is taken is told from a conflict', async (t) => {
   using client = connect({ kubeconfig: cluster.kubeconfigPath });
-  const path = '/api/v1/namespaces/default/configmaps';
-  const taken = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'taken' } };
-  const first = await writeObject(client, 'POST', path, taken);
-  await writeObject(client, 'PUT', `${path}/taken`, { ...first, data: { a: 'b' } });
+  const api = apiOf(client);
+  const taken = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { namespace: 'default', name: 'taken' } };
+  const first = await api.create(resources.configmaps, taken);
+  await api.update(resources.configmaps, { ...first, data: { a: 'b' } });
 
-  t.ok(await writeObject(client, 'POST', path, taken).then(() => false, isAlreadyExists));
-  const conflict = await writeObject(client, 'PUT', `${path}/taken`, first).catch((error) => error);
-  t.strictSame([conflict.reason, isAlreadyExists(conflict)], ['Conflict', false]);
+  await t.rejects(api.create(resources.configmaps, taken), { code: 409, reason: 'AlreadyExists' });
+  const conflict = await api.update(resources.configmaps, first).catch((error) => error);
+  t.strictSame([conflict.reason, conflict.grpcError.reason], ['Conflict', 'Conflict']);
 });
 
 t.test('one client outlives a refused token, an expired certificate and a failed login', async (t) => {
@@ -209,12 +208,12 @@ t.test('one client outlives a refused token, an expired certificate and a failed
 t.test('a support bundle logs in once, and hides the token', async (t) => {
   using client = connect({ kubeconfig: cluster.kubeconfigPath });
   const event = {
-    metadata: { name: 'quote' },
+    metadata: { namespace: 'default', name: 'quote' },
     involvedObject: { namespace: 'default' },
     type: 'Warning',
     message: `saw ${annToken} here`,
   };
-  await writeObject(client, 'POST', '/api/v1/namespaces/default/events', event);
+  await apiOf(client).create(resources.events, event);
   const before = pluginRuns().length;
   await balsactl(
     `support-bundle bundle.tgz --data-dir ${at('none')} --run-dir ${at('none')}`,

@@ -220,13 +220,13 @@ t.test('a claim gets its retained volume, and says when the data is gone', async
   await remove('persistentvolumeclaims', 'data');
   await phase('pv/disk', 'Released');
   await t.rejects(plan('pv/disk'), /would delete its data/);
-  const tenant = {
-    ...api,
-    get: (path) =>
-      path.includes('/persistentvolumes/')
-        ? Promise.reject(new GrpcError(grpcStatus.permissionDenied, ''))
-        : api.get(path),
-  };
+  const tenant = undoApi({
+    ...control,
+    raw(request, options) {
+      if (request.path.includes('/persistentvolumes/')) throw new GrpcError(grpcStatus.permissionDenied, '');
+      return control.raw(request, options);
+    },
+  });
   t.match((await plan('pvc/data', undefined, tenant)).preview.notes, [/not readable with your rights/]);
   t.match(await undo('pvc/data'), /^.*gets persistentvolume\/disk again.*$/);
   await phase('pvc/data', 'Bound');
@@ -273,14 +273,15 @@ t.test('a namespace comes back with its contents, also if the undo is cut off af
   t.match(preview.notes.join(), 'job.batch/migrate: stays deleted, because it had finished');
   for (let round = 0; round <= preview.changes.length; round++) {
     let isCut = false;
-    const write = async (path, body) => {
+    const versionIn = ({ body }) => JSON.parse(body).metadata.resourceVersion;
+    const write = async (request) => {
       if (isCut) throw new GrpcError(grpcStatus.unavailable, 'cut off');
-      const stored = await api.write(path, body);
-      isCut = stored.metadata.resourceVersion !== body.metadata.resourceVersion;
+      const stored = await control.write(request);
+      isCut = versionIn(stored) !== versionIn(request);
       return stored;
     };
-    await apply(await plan('namespace/shop'), { ...api, write }).catch(({ status }) =>
-      t.equal(status, grpcStatus.unavailable),
+    await apply(await plan('namespace/shop'), undoApi({ ...control, write })).catch(({ reason }) =>
+      t.equal(reason, 'ServiceUnavailable'),
     );
   }
   t.same((await plan('namespace/shop')).preview.changes, []);
