@@ -12,6 +12,7 @@ import { queryString, resourcePath } from '../../daemon/client/resource-path.ts'
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
+import { apiOf } from '../client/api-client.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import type { ControlClient } from '../client/services.ts';
@@ -163,7 +164,7 @@ export class LiveFacts implements Facts {
     if (builtIn !== undefined) return builtIn;
     if (!/^[a-z\d.-]+\/[a-z\d]+$/.test(apiVersion)) return null;
     const key = `/apis/${apiVersion}`;
-    const read = () => this.#text(key).then((text) => (JSON.parse(text) as APIResourceList).resources, ifNotFound([]));
+    const read = () => this.#json<APIResourceList>(key).then((list) => list.resources, ifNotFound([]));
     const served = this.#ask({ key, what: `the resources of ${apiVersion}`, read });
     const found = served?.find((one) => one.kind === kind && !one.name.includes('/'));
     return found ? customResource(apiVersion, kind, found.name, found.namespaced) : served && null;
@@ -187,7 +188,11 @@ export class LiveFacts implements Facts {
     return result;
   }
 
-  async #text(path: string, timeoutMs = readTimeoutMs, maxBytes = Infinity): Promise<string> {
+  #json<T>(path: string): Promise<T> {
+    return apiOf(this.#client, { timeoutMs: readTimeoutMs }).json(path);
+  }
+
+  async #text(path: string, timeoutMs: number, maxBytes: number): Promise<string> {
     const chunks: Buffer[] = [];
     let bytes = 0;
     for await (const { chunk } of this.#client.raw({ path }, { timeoutMs })) {
@@ -199,7 +204,7 @@ export class LiveFacts implements Facts {
   }
 
   async #items<T extends KubernetesObject>(path: string): Promise<readonly T[]> {
-    return withItemTypes(JSON.parse(await this.#text(path)) as ObjectList<T>).items;
+    return withItemTypes(await this.#json<ObjectList<T>>(path)).items;
   }
 
   get<T extends KubernetesObject>(
@@ -215,7 +220,7 @@ export class LiveFacts implements Facts {
       ...options,
       key,
       what: `${resource.kind.toLowerCase()}/${name}${inNamespace(namespace)}`,
-      read: () => this.#text(key).then((text) => JSON.parse(text) as T, ifNotFound(null)),
+      read: () => this.#json<T>(key).catch(ifNotFound(null)),
     });
   }
 

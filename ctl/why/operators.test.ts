@@ -1,6 +1,7 @@
 // An application that an operator runs: the custom resource Database, with the pods db-1 on b and db-2 on a.
 import t from 'tap';
 import { node } from '../../daemon/apimachinery/testing/objects.ts';
+import { listingControl } from '../client/testing/listing-control.ts';
 import { outlookOf } from '../losses/lost-node.ts';
 import { appPod, cluster, lostNode, ownedBy, owner, withClaim } from '../losses/testing/lost-node.ts';
 import { decisionsOf } from '../volumes/decisions.ts';
@@ -72,13 +73,8 @@ t.test('nor is it after the removal of its node', async (t) => {
   t.match(steps.join(), replaceInstance);
   t.notMatch(steps.join(), restore);
 
-  const client = {
-    get: async ({ resource }) => ({
-      body: Buffer.from(JSON.stringify({ kind: 'List', items: resource === 'pods' ? pods : [] })),
-    }),
-  };
   const row = { volume: 'pvc-1', claim: 'default/data', node: 'b', status: 'Bound', isNodeGone: true };
-  const [{ message }] = await decisionsOf(client as never, [row as never], []);
+  const [{ message }] = await decisionsOf(listingControl({ pods }) as never, [row as never], []);
   t.match(message, replaceInstance);
   t.notMatch(message, restore);
 });

@@ -6,7 +6,7 @@ import { levelOfDoubt } from '../../../daemon/health/rules/levels.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../../daemon/lib/semaphore.ts';
 import { grpcStatus, hasStatus } from '../../../daemon/transport/grpc/status.ts';
-import { rawText } from '../../client/raw.ts';
+import { apiOf } from '../../client/api-client.ts';
 import type { ControlClient } from '../../client/services.ts';
 import type { GetText } from '../../history/pages.ts';
 import { ranked } from '../conclusion.ts';
@@ -60,7 +60,7 @@ class HistoryReader {
   readonly #get: GetText;
 
   constructor(client: ControlClient) {
-    this.#get = (path) => rawText(client, path, this.#signal);
+    this.#get = apiOf(client, { signal: this.#signal }).text;
   }
 
   #failed(error: unknown): void {
