@@ -12,7 +12,7 @@ import type {
   WatchOptions,
   WriteOptions,
 } from '../../daemon/client/api-client.ts';
-import { type Addressable, queryString, resourcePath } from '../../daemon/client/resource-path.ts';
+import { type Addressable, queryString, resourceName, resourcePath } from '../../daemon/client/resource-path.ts';
 import { httpCodeOf } from '../../daemon/rpc/grpc-status.ts';
 import type { CallOptions } from '../../daemon/transport/grpc/channel.ts';
 import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
@@ -120,12 +120,12 @@ export class ControlApi implements Pick<ApiClient, 'get' | 'list' | 'watch' | 'c
   }
 
   patch<T extends KubernetesObject>(
-    { group, resource }: Addressable<T>,
+    resource: Addressable<T>,
     { namespace = '', name }: ObjectKey,
     change: unknown,
     { type, subresource = '' }: PatchOptions,
   ): Promise<T> {
-    const target = { resource: group === '' ? resource : `${resource}.${group}`, namespace, name, subresource };
+    const target = { resource: resourceName(resource), namespace, name, subresource };
     const patch = Buffer.from(stringifyExact(change));
     return this.#objectOf(this.#control.patch({ ...target, type: patchTypes[type], patch }, this.#call));
   }

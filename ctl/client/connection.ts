@@ -24,11 +24,8 @@ export interface ConnectionFlags extends KubeconfigFlags {
 const kubeconfigs = new WeakMap<ConnectionFlags, FoundKubeconfig>();
 
 /** Read once for a command line: the file may be a pipe, and its current context may be switched meanwhile. */
-export function kubeconfigOf(flags: ConnectionFlags): FoundKubeconfig {
-  const found = kubeconfigs.get(flags) ?? findKubeconfig(flags);
-  kubeconfigs.set(flags, found);
-  return found;
-}
+export const kubeconfigOf = (flags: ConnectionFlags): FoundKubeconfig =>
+  kubeconfigs.getOrInsertComputed(flags, () => findKubeconfig(flags));
 
 /** The flags of `atHost`. Their failures are not explained: a server that does not answer must not hold up the others. */
 const members = new WeakMap<ConnectionFlags, { readonly ip: string | undefined; readonly addresses: Address[] }>();

@@ -6,8 +6,6 @@ import type { ControlClient } from './services.ts';
 /** Returns the name under which the server knows the caller. */
 export async function whoAmI(client: ControlClient): Promise<string> {
   const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview', metadata: {} };
-  return (
-    (await apiOf(client).create<SelfSubjectReview>(resources.selfsubjectreviews, review)).status?.userInfo?.username ??
-    ''
-  );
+  const { status } = await apiOf(client).create<SelfSubjectReview>(resources.selfsubjectreviews, review);
+  return status?.userInfo?.username ?? '';
 }

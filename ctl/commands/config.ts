@@ -8,7 +8,7 @@ import { changeSettings, listOptions } from '../cluster/settings.ts';
 import { settingLosses } from '../losses/options.ts';
 import { checkLosses, warnOfLosses } from '../losses/report.ts';
 import { formatColumns } from '../output/columns.ts';
-import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult, tell } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
 
 const noBackupsYet =
@@ -29,15 +29,13 @@ async function list(program: Command, flags: OutputFlags): Promise<void> {
         .filter(({ scope }) => scope === wanted)
         .map(({ name, value, source }) => [name, source, value || '-']),
     );
-  process.stdout.write(
-    flags.output ? serialize(flags, reply) : `Cluster:\n${table('cluster')}\nNode ${reply.server}:\n${table('node')}`,
-  );
+  printResult(flags, reply, () => `Cluster:\n${table('cluster')}\nNode ${reply.server}:\n${table('node')}`);
 }
 
 async function get(program: Command, name: string, flags: OutputFlags): Promise<void> {
   const option = (await listOptions(program)).options.find((each) => each.name === kebab(name));
   if (option === undefined) throw new Error(`unknown option ${JSON.stringify(name)}: balsactl config lists them`);
-  process.stdout.write(flags.output ? serialize(flags, option) : (option.text ?? `${option.value}\n`));
+  printResult(flags, option, () => option.text ?? `${option.value}\n`);
 }
 
 async function change(program: Command, changes: SettingChange[], flags: ChangeFlags): Promise<void> {

@@ -6,7 +6,7 @@ import { describeShape, down, list, up } from '../dev/clusters.ts';
 import { writeEnvtestAssets } from '../dev/envtest-assets.ts';
 import type { ConfirmFlags } from '../losses/report.ts';
 import { formatColumns } from '../output/columns.ts';
-import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult, serialize, tell } from '../output/output.ts';
 
 interface DevFlags extends OutputFlags, ConfirmFlags {
   readonly name: string;
@@ -83,9 +83,7 @@ export function addDev(program: Command): void {
         nodes === undefined ? '' : describeShape({ nodes, real, disable }),
         kubeconfigPath,
       ]);
-      process.stdout.write(
-        flags.output ? serialize(flags, clusters) : formatColumns(['name', 'status', 'nodes', 'kubeconfig'], rows),
-      );
+      printResult(flags, clusters, () => formatColumns(['name', 'status', 'nodes', 'kubeconfig'], rows));
     });
 
   dev

@@ -6,8 +6,9 @@ import { ownCniConfDir } from '../../daemon/network/cni-config.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { examineAppArmor } from '../doctor/apparmor-check.ts';
-import { examine, type Finding, type Verdict } from '../doctor/checks.ts';
+import { examine } from '../doctor/checks.ts';
 import { examineDnsEgress } from '../doctor/dns-egress-check.ts';
+import type { Finding, Verdict } from '../doctor/finding.ts';
 import { gatherHostFacts } from '../doctor/host-facts.ts';
 import { examineK3sConfig } from '../doctor/k3s-checks.ts';
 import { examineNetwork } from '../doctor/network-checks.ts';
@@ -17,7 +18,7 @@ import { examineReplication } from '../doctor/replication-check.ts';
 import { examineRuntime } from '../doctor/runtime-checks.ts';
 import { examineSeLinux } from '../doctor/selinux-check.ts';
 import { type Colour, paint } from '../output/colours.ts';
-import { outputOption, serialize } from '../output/output.ts';
+import { outputOption, printResult } from '../output/output.ts';
 
 interface DoctorFlags {
   readonly dataDir: string;
@@ -93,10 +94,8 @@ export function addDoctor(program: Command): void {
         ...examineK3sConfig(flags.k3sConfig),
         ...examineOptions(),
       ];
-      process.stdout.write(
-        flags.output
-          ? serialize(flags, findings)
-          : printFindings(findings, process.stdout.isTTY === true && process.env['NO_COLOR'] === undefined),
+      printResult(flags, findings, () =>
+        printFindings(findings, process.stdout.isTTY === true && process.env['NO_COLOR'] === undefined),
       );
       process.exitCode = findings.some(({ verdict }) => verdict === 'failure') ? exitCodes.refused : exitCodes.ok;
     });

@@ -4,7 +4,7 @@ import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
 import { explain, explainFacts, type Schemas } from '../objects/explain.ts';
-import { type OutputFlags, outputOption, serialize } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult } from '../output/output.ts';
 import { discoveryOf } from './namespace-flag.ts';
 
 /** Splits `deployments.apps.spec` into the resource, with as much of its group as is given, and the field's path. */
@@ -32,7 +32,7 @@ export function addExplain(program: Command): void {
         const api = found.group === '' ? `api/${found.version}` : `apis/${found.group}/${found.version}`;
         const { components } = await apiOf(client).json<{ components: { schemas: Schemas } }>(`/openapi/v3/${api}`);
         const asked = [components.schemas, found, path, flags.recursive ?? false] as const;
-        process.stdout.write(flags.output ? serialize(flags, explainFacts(...asked)) : explain(...asked));
+        printResult(flags, explainFacts(...asked), () => explain(...asked));
       }),
     );
 }

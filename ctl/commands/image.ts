@@ -14,7 +14,7 @@ import { exitCodeOf, exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { type ConfirmFlags, checkLosses, confirmLosses, warnOfLosses } from '../losses/report.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
-import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult, tell } from '../output/output.ts';
 import { showProgress } from '../output/progress.ts';
 import { forgetBuilds, lastCopyLosses, mayStillBeImported, recordBuilds, startArchiveScan } from './image-catalog.ts';
 
@@ -95,8 +95,8 @@ async function importFile(
   // The nodes report a bad archive. The scan's error matters only if one of them takes it.
   scan.answer.catch(() => undefined);
   const readers = [...all, scan];
-  const progress = showProgress(file === '-' ? 'standard input' : file, () => size);
   try {
+    using progress = showProgress(file === '-' ? 'standard input' : file, () => size);
     for await (const chunk of input) {
       await Promise.all(readers.map((reader) => reader.send(chunk)));
       progress.add(chunk.length);
@@ -107,8 +107,6 @@ async function importFile(
   } catch (error) {
     for (const reader of readers) reader.cancel();
     throw error;
-  } finally {
-    progress.end();
   }
   for (const reader of readers) reader.end();
 
@@ -199,9 +197,7 @@ export function addImage(program: Command): void {
         formatBytes(Number(size)),
         imported ? 'yes' : 'no',
       ]);
-      process.stdout.write(
-        flags.output ? serialize(flags, images) : formatColumns(['image', 'node', 'id', 'size', 'imported'], rows),
-      );
+      printResult(flags, images, () => formatColumns(['image', 'node', 'id', 'size', 'imported'], rows));
     }),
   );
 

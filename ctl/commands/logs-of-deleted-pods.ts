@@ -1,8 +1,8 @@
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
-import { grpcStatus, hasStatus } from '../../daemon/transport/grpc/status.ts';
 import type { KeptLog, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
 import { isNotFound } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
+import { ifReadable } from '../losses/report.ts';
 import { describeKeptLog, isLogOf, linesOfKeptLog, readKeptLogs } from '../objects/kept-logs.ts';
 import { get, parseReference } from '../objects/objects.ts';
 import { podNameIn } from '../objects/pod-choice.ts';
@@ -29,12 +29,8 @@ export async function printKeptLogs(
   isWanted: (log: KeptLog) => boolean = () => true,
 ): Promise<boolean> {
   const workload = await workloadOf(client, reference, namespace);
-  const { logs, warnings } = await readKeptLogs(client, namespace, podNameIn(reference)).catch((error: unknown) => {
-    // The caller reports that there is no pod.
-    if ([grpcStatus.permissionDenied, grpcStatus.notFound].some((code) => hasStatus(error, code)))
-      return { logs: [], warnings: [] };
-    throw error;
-  });
+  // Without logs, the caller reports that there is no pod.
+  const { logs = [], warnings = [] } = (await ifReadable(readKeptLogs(client, namespace, podNameIn(reference)))) ?? {};
   const isRecent = ({ finishedAt }: KeptLog): boolean =>
     sinceSeconds === undefined || Date.parse(finishedAt) > Date.now() - Number(sinceSeconds) * 1000;
   const own = logs

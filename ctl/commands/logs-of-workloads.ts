@@ -8,7 +8,7 @@ import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import type { KeptLog } from '../../proto/generated/balsa/control/v1/control.ts';
 import { apiOf } from '../client/api-client.ts';
-import { isForbidden } from '../client/errors.ts';
+import { unlessForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { oldestFirst } from '../objects/log-choice.ts';
 import { get, parseReference } from '../objects/objects.ts';
@@ -41,11 +41,10 @@ async function jobsOf(client: ControlClient, { metadata }: KubernetesObject): Pr
 /** The pods of the newest Job, and for `--follow` those of the Jobs that start later. */
 async function podsOfCronJob(client: ControlClient, cronJob: KubernetesObject): Promise<WorkloadPods> {
   const { name, namespace = '' } = cronJob.metadata ?? {};
-  const jobs = await jobsOf(client, cronJob).catch((error: unknown) => {
-    // The logs that the nodes have kept need no right to list Jobs.
-    if (!isForbidden(error)) throw error;
+  // The logs that the nodes have kept need no right to list Jobs.
+  const jobs = await unlessForbidden(jobsOf(client, cronJob));
+  if (jobs === undefined)
     throw new NoSelectorError(`you may not list the Jobs of cronjob/${name}: name a Job or a pod`);
-  });
   const newest = jobs.at(-1);
   if (newest === undefined)
     throw new NoSelectorError(`cronjob/${name} has no Job\nhint: balsactl why cronjob/${name} -n ${namespace}`);

@@ -1,25 +1,21 @@
 import type { Command } from 'commander';
-import type { StatusResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { withServer } from '../client/connection.ts';
 import { roleOf } from '../cluster/member-status.ts';
 import { formatColumns } from '../output/columns.ts';
 import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
 
-type Member = StatusResponse['members'][number];
 type Change = 'removeMember' | 'promoteMember' | 'demoteMember' | 'transferLeader';
 
 /** `balsactl member list | remove | promote | demote`, and `balsactl leader transfer`. */
 export function addMember(program: Command): void {
-  const connected = () => connect(program.opts<ConnectionFlags>());
-  const change = async (call: Change, member: string): Promise<Member | undefined> => {
-    using client = connected();
-    const reply = await client[call]({ member });
-    return reply.member;
-  };
-  const changeAndTell = async (call: Change, name: string, done: string, flags: OutputFlags): Promise<void> => {
-    const changed = await change(call, name);
-    tell(flags, `member ${changed?.name || '-'} (${changed?.id.toString(16)}) ${done}`, { ...changed });
-  };
+  const addChange = (group: Command, verb: string, call: Change, done: string): Command =>
+    group
+      .command(`${verb} <member>`)
+      .addOption(outputOption())
+      .action(async (member: string, flags: OutputFlags) => {
+        const { member: changed } = await withServer(program, (client) => client[call]({ member }));
+        tell(flags, `member ${changed?.name || '-'} (${changed?.id.toString(16)}) ${done}`, { ...changed });
+      });
 
   const member = program
     .command('member')
@@ -29,8 +25,7 @@ export function addMember(program: Command): void {
     .description('list the members of the store')
     .addOption(outputOption())
     .action(async (flags: OutputFlags) => {
-      using client = connected();
-      const reply = await client.status({});
+      const reply = await withServer(program, (client) => client.status({}));
       if (reply.store?.isExternal === true)
         throw new Error(
           'this cluster is stored in an external etcd: etcdctl member list shows its members, and balsactl status the servers',
@@ -45,26 +40,20 @@ export function addMember(program: Command): void {
       ]);
       process.stdout.write(formatColumns(['name', 'id', 'role', 'peer', 'client'], rows));
     });
-  member
-    .command('remove <member>')
-    .description('remove a member from the store, by name or id; its Node object stays')
-    .addOption(outputOption())
-    .action((name: string, flags: OutputFlags) => changeAndTell('removeMember', name, 'removed', flags));
-  member
-    .command('promote <member>')
-    .description('give a vote to a server that has none (a learner), once it has all the data')
-    .addOption(outputOption())
-    .action((name: string, flags: OutputFlags) => changeAndTell('promoteMember', name, 'votes', flags));
-  member
-    .command('demote <member>')
-    .description("take away a server's vote: it keeps serving, but does not count toward the quorum")
-    .addOption(outputOption())
-    .action((name: string, flags: OutputFlags) => changeAndTell('demoteMember', name, 'does not vote any more', flags));
-  program
+  addChange(member, 'remove', 'removeMember', 'removed').description(
+    'remove a member from the store, by name or id; its Node object stays',
+  );
+  addChange(member, 'promote', 'promoteMember', 'votes').description(
+    'give a vote to a server that has none (a learner), once it has all the data',
+  );
+  addChange(member, 'demote', 'demoteMember', 'does not vote any more').description(
+    "take away a server's vote: it keeps serving, but does not count toward the quorum",
+  );
+
+  const leader = program
     .command('leader')
-    .description('choose the leader: the server that runs the scheduler and the controllers')
-    .command('transfer <member>')
-    .description('transfer leadership to another server that votes')
-    .addOption(outputOption())
-    .action((name: string, flags: OutputFlags) => changeAndTell('transferLeader', name, 'leads', flags));
+    .description('choose the leader: the server that runs the scheduler and the controllers');
+  addChange(leader, 'transfer', 'transferLeader', 'leads').description(
+    'transfer leadership to another server that votes',
+  );
 }

@@ -21,12 +21,8 @@ async function readSource(program: Command, { from }: SourceFlags): Promise<Read
   const { connectToSource, sourceContext } = await import('../migrate/export/source-api.ts');
   const { readCluster } = await import('../migrate/export/read-cluster.ts');
   const { kubeconfig, context } = program.opts<ConnectionFlags>();
-  const api = connectToSource(sourceContext(from ?? kubeconfig, context));
-  try {
-    return await readCluster(api);
-  } finally {
-    api.close();
-  }
+  using api = connectToSource(sourceContext(from ?? kubeconfig, context));
+  return await readCluster(api);
 }
 
 /** `balsactl migrate` and its commands. */

@@ -9,7 +9,7 @@ import { askMembers } from '../cluster/member-status.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { type ConfirmFlags, confirmLosses, permanent } from '../losses/report.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
-import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult, tell } from '../output/output.ts';
 import { printDifferingPlugins } from './status.ts';
 
 const headings = ['server', 'name', 'state', 'hooks', 'on failure', 'version', 'memory', 'restarts', 'last error'];
@@ -44,10 +44,10 @@ async function list(program: Command, flags: OutputFlags): Promise<void> {
   const { directory } = reply.plugins;
   const none =
     directory === '' ? 'No plugins: start the servers with --plugin-dir.\n' : `No plugins in ${directory}.\n`;
-  process.stdout.write(
-    flags.output
-      ? serialize(flags, { plugins, differences, silentServers: silent })
-      : (rows.length === 0 ? none : formatColumns(headings, rows)) + printDifferingPlugins(differences),
+  printResult(
+    flags,
+    { plugins, differences, silentServers: silent },
+    () => (rows.length === 0 ? none : formatColumns(headings, rows)) + printDifferingPlugins(differences),
   );
   for (const server of silent) process.stderr.write(`the server ${server} does not answer\n`);
   const isWell =

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { DaemonSet, Deployment, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import { endsWithin } from '../../daemon/lib/bounded-wait.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
+import type { ControlClient } from '../client/services.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
@@ -15,8 +16,6 @@ import { jsonOption, type OutputFlags, outputOption, tell, toJson } from '../out
 import { withKubectlHint } from './kubectl-forms.ts';
 import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
 
-type Client = ReturnType<typeof connect>;
-
 const maxTimerMs = 2 ** 31 - 1;
 
 interface RolloutFlags extends OutputFlags, NamespaceFlags {
@@ -25,7 +24,7 @@ interface RolloutFlags extends OutputFlags, NamespaceFlags {
   readonly timeout?: string;
 }
 
-async function followStatus(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
+async function followStatus(client: ControlClient, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   const first = await get<Deployment | DaemonSet | StatefulSet>(client, reference); // It must be there to begin with.
   const show = (object: Deployment | DaemonSet | StatefulSet): boolean => {
     const progress = rolloutProgress(object);
@@ -46,7 +45,7 @@ async function followStatus(client: Client, reference: ObjectReference, flags: R
   throw new Error('the server closed the connection before the rollout was done: try again');
 }
 
-async function showStatus(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
+async function showStatus(client: ControlClient, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   const { timeout = '0' } = flags;
   if (/^0[smh]?$/.test(timeout)) return followStatus(client, reference, flags);
   const timeoutMs = Math.min(flagSeconds('--timeout', timeout) * 1000, maxTimerMs);
@@ -57,14 +56,14 @@ async function showStatus(client: Client, reference: ObjectReference, flags: Rol
   );
 }
 
-async function showHistory(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
+async function showHistory(client: ControlClient, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   const revisions = await historyOf(client, await deploymentOf(client, reference));
   if (flags.output === 'json') return void process.stdout.write(toJson(revisions));
   const rows = revisions.map((each) => [String(each.number), each.changeCause]);
   process.stdout.write(`deployment.apps/${reference.name}\n${formatColumns(['revision', 'change-cause'], rows)}`);
 }
 
-async function undo(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
+async function undo(client: ControlClient, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   if (flags.toRevision !== undefined && !/^\d+$/.test(flags.toRevision))
     throw new UsageError(`--to-revision ${flags.toRevision}: expected a whole number`);
   const wanted = flags.toRevision === undefined ? undefined : Number(flags.toRevision);
@@ -75,7 +74,7 @@ async function undo(client: Client, reference: ObjectReference, flags: RolloutFl
   tell(flags, `${object} ${outcome === 'skipped' ? skipped : outcome}${impliedPlace(flags)}`, result);
 }
 
-async function restart(client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
+async function restart(client: ControlClient, reference: ObjectReference, flags: RolloutFlags): Promise<void> {
   warnOfLosses(await rolloutLosses(client, reference));
   const object = await restartWorkload(client, reference);
   tell(flags, `${object} restarted${impliedPlace(flags)}`, { object, outcome: 'restarted' });
@@ -84,7 +83,7 @@ async function restart(client: Client, reference: ObjectReference, flags: Rollou
 /** While it is paused, a Deployment can be changed many times, and rolls out once. */
 const setPaused =
   (paused: boolean, done: string) =>
-  async (client: Client, reference: ObjectReference, flags: RolloutFlags): Promise<void> => {
+  async (client: ControlClient, reference: ObjectReference, flags: RolloutFlags): Promise<void> => {
     const deployment = await deploymentOf(client, reference);
     if ((deployment.spec.paused ?? false) === paused)
       throw new Error(`deployments.apps "${reference.name}" is ${paused ? 'already' : 'not'} paused`);
@@ -99,7 +98,7 @@ export function addRollout(program: Command): void {
   const add = (
     verb: string,
     description: string,
-    run: (client: Client, reference: ObjectReference, flags: RolloutFlags) => Promise<void>,
+    run: (client: ControlClient, reference: ObjectReference, flags: RolloutFlags) => Promise<void>,
   ): Command =>
     rollout
       .command(`${verb} <resource> [name]`)

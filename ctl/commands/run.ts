@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
-import { ApplyResponse_Outcome } from '../../proto/generated/balsa/control/v1/control.ts';
+import { ApplyResponse_Outcome, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
 import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
@@ -97,15 +97,7 @@ async function attach(client: ControlClient, pod: string, flags: RunFlags): Prom
     code ??= sessionCode;
     if (sessionCode === 0) return code;
   }
-  const request = {
-    ...target,
-    follow: false,
-    previous: false,
-    timestamps: false,
-    tailLines: undefined,
-    sinceSeconds: undefined,
-  };
-  for await (const chunk of chunksOf(client, request)) process.stdout.write(chunk);
+  for await (const chunk of chunksOf(client, LogsRequest.create(target))) process.stdout.write(chunk);
   return code;
 }
 

@@ -6,7 +6,7 @@ import {
 import { withService } from '../client/connection.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import { formatColumns } from '../output/columns.ts';
-import { type OutputFlags, outputOption, serialize, tell } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult, tell } from '../output/output.ts';
 
 const summaries = {
   enabled: 'enabled',
@@ -44,14 +44,12 @@ export function addSecretsEncrypt(program: Command): void {
     .command('status')
     .description('show which key the servers and the Secrets use; exit code 1 when they differ')
     .addOption(outputOption())
-    .action((flags: OutputFlags) =>
-      withService(program, SecretsEncryptionService, async (client) => {
-        const reply = await client.status({});
-        const state = stateOf(reply);
-        process.stdout.write(flags.output ? serialize(flags, { state, ...reply }) : describe(reply));
-        if (state === 'incomplete' || state === 'unknown') process.exitCode = exitCodes.refused;
-      }),
-    );
+    .action(async (flags: OutputFlags) => {
+      const reply = await withService(program, SecretsEncryptionService, (client) => client.status({}));
+      const state = stateOf(reply);
+      printResult(flags, { state, ...reply }, () => describe(reply));
+      if (state === 'incomplete' || state === 'unknown') process.exitCode = exitCodes.refused;
+    });
   group
     .command('rotate')
     .description('encrypt all Secrets with a new key while the cluster runs; run it again if it was interrupted')

@@ -36,16 +36,11 @@ interface SaveFlags extends OutputFlags, BucketFlags {
 
 async function* received(client: ControlClient, withoutKeys: boolean): AsyncGenerator<Buffer> {
   let expected = 0;
-  const progress = showProgress('saving', () => expected);
-  try {
-    const replies = client.saveSnapshot({ withoutKeys });
-    for await (const { chunk, size } of replies) {
-      expected = Number(size);
-      progress.add(chunk.length);
-      yield chunk;
-    }
-  } finally {
-    progress.end();
+  using progress = showProgress('saving', () => expected);
+  for await (const { chunk, size } of client.saveSnapshot({ withoutKeys })) {
+    expected = Number(size);
+    progress.add(chunk.length);
+    yield chunk;
   }
 }
 

@@ -8,6 +8,7 @@ import { warnOfLosses } from '../losses/report.ts';
 import { formatBytes } from '../output/columns.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { showLine } from '../output/progress.ts';
+import { count } from '../output/words.ts';
 import { checkDestination, packFiles, saveArchive } from '../support-bundle/archive.ts';
 import { collect } from '../support-bundle/collect.ts';
 import { contentsOf, unknownSecretsWarning } from '../support-bundle/contents.ts';
@@ -48,7 +49,7 @@ async function writeBundle(program: Command, named: string | undefined, flags: B
   if (missing.length > gaps.length) gaps.push(`... and ${missing.length - gaps.length} more: see index.txt\n`);
   process.stderr.write(`${gaps.join('')}${collected.knowsSecrets ? '' : `warning: ${unknownSecretsWarning}\n`}`);
   const nodes = collected.reports.map(({ node }) => node).sort();
-  const summary = `wrote ${file} (${formatBytes(archive.length)}, ${nodes.length} node${nodes.length === 1 ? '' : 's'})`;
+  const summary = `wrote ${file} (${formatBytes(archive.length)}, ${count(nodes.length, 'node')})`;
   tell(flags, summary, { file, bytes: archive.length, nodes, missing, knowsSecrets: collected.knowsSecrets });
 }
 

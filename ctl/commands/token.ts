@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { CreateTokenResponse } from '../../proto/generated/balsa/control/v1/control.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { withServer } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import { flagSeconds } from '../command-line/durations.ts';
 import { formatAge, formatColumns } from '../output/columns.ts';
@@ -22,7 +22,6 @@ export function joinHints({ token, address, externalAddress }: CreateTokenRespon
 /** `balsactl token create | list | delete`. */
 export function addToken(program: Command): void {
   const token = program.command('token').description('manage the tokens that let nodes join the cluster');
-  const connected = () => connect(program.opts<ConnectionFlags>());
   token
     .command('create')
     .description('create a join token and print it')
@@ -33,8 +32,7 @@ export function addToken(program: Command): void {
     .action(async (flags: OutputFlags & { role: string; ttl: string; description: string }) => {
       const { role, description } = flags;
       const ttlSeconds = BigInt(flagSeconds('--ttl', flags.ttl));
-      using client = connected();
-      const reply = await client.createToken({ role, ttlSeconds, description });
+      const reply = await withServer(program, (client) => client.createToken({ role, ttlSeconds, description }));
       tell(flags, reply.token, { ...reply, role });
       if (flags.output) return;
       for (const hint of joinHints(reply, role)) process.stderr.write(`hint: ${hint}\n`);
@@ -44,8 +42,7 @@ export function addToken(program: Command): void {
     .description('list tokens, without their secrets')
     .addOption(outputOption())
     .action(async (flags: OutputFlags) => {
-      using client = connected();
-      const reply = await client.listTokens({});
+      const reply = await withServer(program, (client) => client.listTokens({}));
       if (flags.output) return void process.stdout.write(serialize(flags, reply.tokens));
       const left = (unixSeconds: bigint): string => {
         if (unixSeconds === 0n) return '<never>';
@@ -66,8 +63,7 @@ export function addToken(program: Command): void {
     .addOption(outputOption())
     .action(async (text: string, flags: OutputFlags) => {
       const id = text.split('.')[0] ?? '';
-      using client = connected();
-      await client.deleteToken({ id });
+      await withServer(program, (client) => client.deleteToken({ id }));
       tell(flags, `token ${id} deleted`, { id });
     });
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
 import { parseReference } from '../objects/objects.ts';
-import { type OutputFlags, outputOption, serialize } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult } from '../output/output.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
 /** `balsactl trace <deployment or pod>`: where the time went. */
@@ -19,6 +19,6 @@ export function addTrace(program: Command): void {
         import('../trace/format.ts'),
       ]);
       const trace = await withServer(program, (client) => traceObject(apiOf(client), reference));
-      process.stdout.write(flags.output ? serialize(flags, trace) : formatTrace(trace));
+      printResult(flags, trace, () => formatTrace(trace));
     });
 }

@@ -9,7 +9,7 @@ import { exitCodes } from '../command-line/exit-codes.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { type ObjectReference, parseReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
-import { type OutputFlags, outputOption, serialize } from '../output/output.ts';
+import { type OutputFlags, outputOption, printResult } from '../output/output.ts';
 import type { Explanation } from '../why/explanation.ts';
 import { NamespaceOption } from './namespace-flag.ts';
 
@@ -64,11 +64,7 @@ export function addWhy(program: Command): void {
           connection: program.opts<ConnectionFlags>(),
         });
       });
-      process.stdout.write(
-        flags.output
-          ? serialize(flags, explanation)
-          : explanationText(explanation, coloured(process.stdout), flags.verbose),
-      );
+      printResult(flags, explanation, () => explanationText(explanation, coloured(process.stdout), flags.verbose));
       process.exitCode = exitCodeFor(explanation);
     });
 }

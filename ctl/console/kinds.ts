@@ -29,6 +29,3 @@ export function resourceOf(kind: string): Resource {
 /** The page's name for a kind: a custom resource may share its kind with any other. */
 export const qualifiedKind = (kind: string, group: string): string =>
   group === '' || findResource(kind)?.group === group ? kind : `${kind}.${group}`;
-
-export const resourceName = ({ resource, group }: Resource): string =>
-  group === '' ? resource : `${resource}.${group}`;

@@ -1,5 +1,6 @@
 import type { WebSocket } from 'ws';
 import type { Table } from '../../daemon/apimachinery/table.ts';
+import { resourceName } from '../../daemon/client/resource-path.ts';
 import { sleepUnlessAborted } from '../../daemon/lib/bounded-wait.ts';
 import { repeat } from '../../daemon/lib/periodic.ts';
 import { GetRequest_Format } from '../../proto/generated/balsa/control/v1/control.ts';
@@ -12,7 +13,6 @@ import type { ClusterViewOptions } from './cluster-view.ts';
 import { resolveKind } from './discovery.ts';
 import { failureText } from './failure.ts';
 import type { StreamHandler } from './http-server.ts';
-import { resourceName } from './kinds.ts';
 import { textIn } from './parameters.ts';
 import { idOf, type ListView, type PodUsage, type Streams } from './protocol.ts';
 

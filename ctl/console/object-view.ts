@@ -71,14 +71,12 @@ function containersOf({ spec, status }: Pod): ContainerView[] {
 }
 
 function usedBy(pod: Pod): string[] {
-  const namespace = pod.metadata.namespace ?? '';
-  const node = pod.spec.nodeName ? [idOf({ kind: 'Node', namespace: '', name: pod.spec.nodeName })] : [];
   const used = referencesOf(pod).flatMap((reference) => {
     const [resource = '', , name = ''] = reference.split(/[ /]/);
     const kind = usedKinds.get(resource);
-    return kind === undefined ? [] : idOf({ kind, namespace, name });
+    return kind === undefined ? [] : idOf({ kind, namespace: pod.metadata.namespace ?? '', name });
   });
-  return [...node, ...used];
+  return [...linkTo('Node', pod.spec.nodeName), ...used];
 }
 
 function nodeFacts({ status }: Node): Pairs {

@@ -1,10 +1,9 @@
 import type { Resource } from '../../daemon/apimachinery/resource.ts';
-import { resourcePath } from '../../daemon/client/resource-path.ts';
+import { resourceName, resourcePath } from '../../daemon/client/resource-path.ts';
 import type { ControlClient } from '../client/services.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { resolveKind } from './discovery.ts';
 import type { Parameters } from './http-server.ts';
-import { resourceName } from './kinds.ts';
 import type { Target } from './protocol.ts';
 
 export function textIn(parameters: Parameters, name: string): string {

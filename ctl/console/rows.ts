@@ -14,6 +14,7 @@ import type {
 } from '../../daemon/apimachinery/types/core-v1.ts';
 import type { Ingress } from '../../daemon/apimachinery/types/networking-v1.ts';
 import { nodeProblems, readinessWord } from '../../daemon/health/rules/node-conditions.ts';
+import { count } from '../output/words.ts';
 import { type Health, idOf, type Row } from './protocol.ts';
 
 type Facts = Omit<Row, 'id'>;
@@ -32,7 +33,7 @@ const inTransit = /^(Pending|ContainerCreating|PodInitializing|Running|Terminati
 
 function ofPod(pod: Pod): Facts {
   const { status, ready, containers, restarts } = summarizePod(pod);
-  const detail = `${ready}/${containers} ready${restarts === 0 ? '' : `, ${restarts} restart${restarts === 1 ? '' : 's'}`}`;
+  const detail = `${ready}/${containers} ready${restarts === 0 ? '' : `, ${count(restarts, 'restart')}`}`;
   const claims = (pod.spec.volumes ?? []).flatMap(({ name, ephemeral, persistentVolumeClaim }) =>
     ephemeral ? `${pod.metadata.name}-${name}` : (persistentVolumeClaim?.claimName ?? []),
   );

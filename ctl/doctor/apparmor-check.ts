@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { appArmorParser } from '../../daemon/kubelet/security-modules/apparmor-profile.ts';
 import { ifMissing } from '../../daemon/lib/errors.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 /** containerd confines no container if it cannot load a profile, and does not say so. */
 export async function examineAppArmor(

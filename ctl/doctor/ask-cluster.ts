@@ -4,7 +4,7 @@ import { within } from '../../daemon/lib/bounded-wait.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { type ConnectionFlags, connect } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 const timeoutMs = 3000;
 

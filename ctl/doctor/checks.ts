@@ -4,23 +4,8 @@ import { cgroupProblem, remedies } from '../../daemon/kubelet/node/host-checks.t
 import { inotifyRemedy } from '../../daemon/kubelet/node/host-probes.ts';
 import { isPlausibleTime, setClockAdvice } from '../../daemon/lib/plausible-clock.ts';
 import { formatBytes } from '../output/columns.ts';
+import { type Finding, failure, type Judgement, ok, warning } from './finding.ts';
 import type { HostFacts } from './host-facts.ts';
-
-export type Verdict = 'ok' | 'warning' | 'failure';
-
-export interface Finding {
-  readonly check: string;
-  readonly verdict: Verdict;
-  readonly found: string;
-  /** The remedy. Empty if the check passed. */
-  readonly advice: string;
-}
-
-type Judgement = Omit<Finding, 'check'>;
-
-const ok = (found: string): Judgement => ({ verdict: 'ok', found, advice: '' });
-const warning = (found: string, advice: string): Judgement => ({ verdict: 'warning', found, advice });
-const failure = (found: string, advice: string): Judgement => ({ verdict: 'failure', found, advice });
 
 interface Check {
   readonly name: string;

@@ -1,9 +1,8 @@
 // Which of a node's ports a firewall that denies by default has no rule for, and the command that opens them.
 import type { SavedTable } from '../../daemon/netlink/iptables/saved-table.ts';
 import type { ClosedInput } from '../../daemon/network/firewall/nftables-firewalls.ts';
-import type { Finding } from './checks.ts';
+import { type Judgement, warning } from './finding.ts';
 
-type Judgement = Omit<Finding, 'check'>;
 type PortRange = readonly [first: number, last: number];
 
 function judge(
@@ -15,11 +14,10 @@ function judge(
   const closed = wanted.filter((port) => !open.some(([first, last]) => port >= first && port <= last));
   if (closed.length === 0) return [];
   return [
-    {
-      verdict: 'warning',
-      found: `${firewall} has no rule for TCP ports ${closed.join(', ')}`,
-      advice: `if other nodes or clients are to connect, run: ${commandFor(closed)}`,
-    },
+    warning(
+      `${firewall} has no rule for TCP ports ${closed.join(', ')}`,
+      `if other nodes or clients are to connect, run: ${commandFor(closed)}`,
+    ),
   ];
 }
 

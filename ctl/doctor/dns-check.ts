@@ -2,9 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { DNSConfig } from '../../proto/generated/cri/runtime/v1/api.ts';
-import type { Finding } from './checks.ts';
-
-type Judgement = Omit<Finding, 'check'>;
+import { type Judgement, ok, warning } from './finding.ts';
 
 /** The responder gives its upstreams 5 s. */
 const timeoutMs = 6000;
@@ -33,11 +31,10 @@ export async function checkDns(server: string, { servers, searches }: DNSConfig)
     const found = `${server} cannot resolve names outside the cluster (${outside.code})`;
     const advice =
       'if pods need them, check that this node reaches the resolvers of /etc/resolv.conf or coredns-custom, or name others with --resolv-conf';
-    return [{ verdict: 'warning', found, advice }];
+    return [warning(found, advice)];
   }
   const harmful = searched.filter(({ code }) => code !== 'ENOTFOUND');
-  if (harmful.length === 0)
-    return [{ verdict: 'ok', found: 'the resolvers answer, and no search domain hides other names', advice: '' }];
+  if (harmful.length === 0) return [ok('the resolvers answer, and no search domain hides other names')];
   return harmful.map(({ domain, addresses, code }) => ({
     verdict: 'warning',
     found: addresses

@@ -3,7 +3,7 @@ import { givenOptions } from '../../daemon/config/sources.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { k3sHostNotes } from '../installation/k3s-host.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 const check = 'k3s config';
 

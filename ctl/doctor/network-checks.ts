@@ -19,9 +19,9 @@ import { podsWithoutHostPorts } from '../../daemon/network/host-ports.ts';
 import { type NetworkRecord, readNetworkRecord } from '../../daemon/network/network-record.ts';
 import { type ClusterRanges, describeOverlaps, findOverlaps } from '../../daemon/network/overlap.ts';
 import { readPodAttachments } from '../../daemon/network/pod-attachments.ts';
-import type { Finding } from './checks.ts';
 import { judgeIptablesPorts, judgeNftablesPorts } from './closed-ports.ts';
 import { checkDns } from './dns-check.ts';
+import { type Finding, failure, type Judgement, ok, warning } from './finding.ts';
 import { checkWireguard, encryptsHere } from './wireguard-check.ts';
 
 export interface NetworkTarget {
@@ -40,9 +40,6 @@ interface Subject extends ClusterRanges {
   readonly running: NetworkRecord | undefined;
 }
 
-type Judgement = Omit<Finding, 'check'>;
-
-const ok = (found: string): Judgement => ({ verdict: 'ok', found, advice: '' });
 const restoreAdvice = 'balsad restores this within 5 s; if it stays missing, its log says why: journalctl -u balsad';
 
 function defaultOf(option: string): string {
@@ -71,11 +68,10 @@ export function judgeOtherNetwork(name: string, table: SavedTable, podCidr: stri
   const command = [...table.chains.keys()].some((chain) => /^ufw6?-user-input$/.test(chain))
     ? `ufw allow from ${podCidr}`
     : `${name} -I INPUT -s ${podCidr} -j ACCEPT`;
-  return {
-    verdict: 'warning',
-    found: `${name} denies by default in INPUT, and with --disable network balsad adds no rule for pods`,
-    advice: `if pods reach neither the cluster DNS nor the API, run: ${command}`,
-  };
+  return warning(
+    `${name} denies by default in INPUT, and with --disable network balsad adds no rule for pods`,
+    `if pods reach neither the cluster DNS nor the API, run: ${command}`,
+  );
 }
 
 async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): Promise<Judgement[]> {
@@ -86,7 +82,7 @@ async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): 
     if (cidr === undefined) continue;
     if (commands === undefined && variant === 'legacy') {
       const found = `${name} has a filter table, but its program is missing`;
-      judgements.push({ verdict: 'warning', found, advice: 'install iptables, so that balsad can add accept rules' });
+      judgements.push(warning(found, 'install iptables, so that balsad can add accept rules'));
     }
     const table = commands && (await readFilterTable(commands));
     const denying = builtInChains.filter((chain) => table !== undefined && deniesByDefault(table, chain));
@@ -98,7 +94,7 @@ async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): 
     if (running !== undefined && isDisabled(running, 'network')) judgements.push(judgeOtherNetwork(name, table, cidr));
     else if (hasRules) judgements.push(ok(`${found}; pods are accepted`));
     else if (running === undefined) judgements.push(ok(`${found}; balsad will add accept rules for pods`));
-    else judgements.push({ verdict: 'failure', found: `${found}; no rule accepts pods`, advice: restoreAdvice });
+    else judgements.push(failure(`${found}; no rule accepts pods`, restoreAdvice));
 
     if (family === 'ip' && denying.includes('INPUT')) judgements.push(...judgeIptablesPorts(name, table, ports));
   }
@@ -106,7 +102,7 @@ async function checkFirewalls({ podCidrs, server, running, dataDir }: Subject): 
   const tunnel = encryptsHere(dataDir) ? tunnels.wireguard : tunnels.vxlan;
   const nodeIps = running === undefined ? [] : [running.nodeIp];
   for (const { name, advice } of await findBlockingFirewalls({ podCidrs, nodeIps }, tunnel)) {
-    judgements.push({ verdict: 'warning', found: `${name} denies pod traffic`, advice });
+    judgements.push(warning(`${name} denies pod traffic`, advice));
   }
   return judgements.length > 0 ? judgements : [ok('none denies pod traffic')];
 }
@@ -150,8 +146,7 @@ async function checkKernelState({ running }: Subject): Promise<Judgement[]> {
   }
   for (const { portMappings } of await podsWithoutHostPorts(pods))
     missing.push(...portMappings.map(({ hostPort }) => `host port ${hostPort}`));
-  if (missing.length > 0)
-    return [{ verdict: 'failure', found: `missing: ${missing.join(', ')}`, advice: restoreAdvice }];
+  if (missing.length > 0) return [failure(`missing: ${missing.join(', ')}`, restoreAdvice)];
   return [ok('the rules, routes and addresses of the running node are in place')];
 }
 
@@ -160,7 +155,7 @@ async function checkServiceOptions(): Promise<Judgement[]> {
   if (missing === undefined) return [];
 
   const found = `the kernel lacks ${missing.option}, so Services use iptables, and fail without its modules`;
-  return [{ verdict: 'warning', found, advice: kernelOptionAdvice(missing) }];
+  return [warning(found, kernelOptionAdvice(missing))];
 }
 
 const networkChecks: Readonly<Record<string, (subject: Subject) => Promise<Judgement[]>>> = {
@@ -188,11 +183,10 @@ export async function examineNetwork(target: NetworkTarget): Promise<Finding[]> 
   const findings: Finding[] = [];
   for (const [check, judge] of Object.entries(networkChecks)) {
     const judgements = await judge(subject).catch((error: Error): Judgement[] => [
-      {
-        verdict: 'warning',
-        found: `cannot be checked: ${error.message.split('\n')[0]}`,
-        advice: process.getuid?.() === 0 ? 'mend that and run doctor again' : 'run this as root to check it',
-      },
+      warning(
+        `cannot be checked: ${error.message.split('\n')[0]}`,
+        process.getuid?.() === 0 ? 'mend that and run doctor again' : 'run this as root to check it',
+      ),
     ]);
     findings.push(...judgements.map((judgement) => ({ check, ...judgement })));
   }

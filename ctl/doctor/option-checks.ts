@@ -2,7 +2,7 @@ import { loadConfig } from '../../daemon/config/config.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { judgeOptions } from '../../daemon/settings/option-problems.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 const check = 'options';
 

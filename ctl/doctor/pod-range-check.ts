@@ -9,7 +9,7 @@ import { apiOf } from '../client/api-client.ts';
 import type { ConnectionFlags } from '../client/connection.ts';
 import { some } from '../output/words.ts';
 import { askCluster, uncheckedFinding } from './ask-cluster.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 const check = 'pod addresses';
 

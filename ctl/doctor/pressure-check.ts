@@ -3,7 +3,7 @@ import type { Config } from '../../daemon/config/options.ts';
 import { describeShortage, readSignals } from '../../daemon/kubelet/node/eviction-signals.ts';
 import { ThresholdTracker } from '../../daemon/kubelet/node/eviction-thresholds.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 const warning = (found: string, advice: string): Finding => ({ check: 'eviction', verdict: 'warning', found, advice });
 

@@ -16,7 +16,7 @@ import type { ConnectionFlags } from '../client/connection.ts';
 import type { ControlClient } from '../client/services.ts';
 import { fewServersCaveat } from '../losses/few-servers.ts';
 import { askCluster } from './ask-cluster.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 const check = 'replicated volumes';
 

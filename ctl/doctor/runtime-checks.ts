@@ -11,7 +11,7 @@ import { callDocker, dockerProblem } from '../../daemon/kubelet/runtime/docker/d
 import { checkRuntime, runtimeProblem } from '../../daemon/kubelet/runtime/runtime-check.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { isInstalled } from '../../daemon/lib/program-path.ts';
-import type { Finding, Verdict } from './checks.ts';
+import type { Finding, Verdict } from './finding.ts';
 
 const finding = (check: string, verdict: Verdict, found: string, advice = ''): Finding => ({
   check,

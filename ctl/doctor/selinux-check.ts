@@ -8,7 +8,7 @@ import {
   hostHasSeLinux,
 } from '../../daemon/kubelet/security-modules/selinux-host.ts';
 import { readOptions, serviceOptionsFile } from '../installation/service-options.ts';
-import type { Finding } from './checks.ts';
+import type { Finding } from './finding.ts';
 
 const check = 'SELinux';
 

@@ -6,9 +6,7 @@ import { tunnels } from '../../daemon/netlink/pod-tunnels.ts';
 import { guardTableName, hasGuardTable } from '../../daemon/network/wireguard/guard-table.ts';
 import { keyFileOf } from '../../daemon/network/wireguard/key.ts';
 import { findLink, hasSession, linkName, readDevice, wg } from '../../daemon/network/wireguard/wg.ts';
-import type { Finding } from './checks.ts';
-
-type Judgement = Omit<Finding, 'check'>;
+import { failure, type Judgement, ok, warning } from './finding.ts';
 
 export const encryptsHere = (dataDir: string): boolean => existsSync(keyFileOf(dataDir));
 
@@ -34,24 +32,23 @@ export async function checkWireguard(dataDir: string, isRunning: boolean): Promi
     const missing = (await missingSupport()).join('; ');
     if (!isOn) {
       const found = `pod traffic is not encrypted; ${missing ? `to use WireGuard, note that ${missing}` : 'this host can use WireGuard'}`;
-      return [{ verdict: 'ok', found, advice: '' }];
+      return [ok(found)];
     }
-    if (missing === '' && !isRunning) return [{ verdict: 'ok', found: 'balsad will set up WireGuard', advice: '' }];
+    if (missing === '' && !isRunning) return [ok('balsad will set up WireGuard')];
     const found = `the cluster encrypts pod traffic, but the link ${linkName} is missing`;
-    return [{ verdict: 'failure', found, advice: missing || 'see journalctl -u balsad' }];
+    return [failure(found, missing || 'see journalctl -u balsad')];
   }
   if (!(await hasGuardTable(netlink))) {
     const found = `the table ${guardTableName}, which drops plain text, is missing`;
-    return [{ verdict: 'failure', found, advice: 'a running balsad restores it within 5 s' }];
+    return [failure(found, 'a running balsad restores it within 5 s')];
   }
   const { peers: all } = await readDevice();
   // The addresses of the others are routed through a relay.
   const peers = all.filter(({ allowedIps }) => allowedIps.length > 0);
   const relayed = all.length > peers.length ? `, and reaches ${all.length - peers.length} more through a relay` : '';
   const silent = peers.filter((peer) => !hasSession(peer)).map(({ endpoint }) => endpoint);
-  if (silent.length === 0)
-    return [{ verdict: 'ok', found: `WireGuard has a session with each peer (${peers.length})${relayed}`, advice: '' }];
+  if (silent.length === 0) return [ok(`WireGuard has a session with each peer (${peers.length})${relayed}`)];
   const found = `no WireGuard handshake with ${silent.length} of ${peers.length} peers: ${silent.slice(0, 5).join(', ')}`;
   const advice = `if they are up, open UDP port ${tunnels.wireguard.port} between the nodes`;
-  return [{ verdict: 'warning', found, advice }];
+  return [warning(found, advice)];
 }

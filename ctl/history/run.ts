@@ -3,7 +3,7 @@ import { writeYaml } from '../../daemon/apimachinery/yaml.ts';
 import { exitCodes } from '../command-line/exit-codes.ts';
 import type { ObjectReference } from '../objects/objects.ts';
 import { coloured } from '../output/colours.ts';
-import { serialize } from '../output/output.ts';
+import { printResult, serialize } from '../output/output.ts';
 import { oneLine } from '../output/terminal.ts';
 import { readHistory } from './changes.ts';
 import { fieldChanges } from './field-changes.ts';
@@ -60,7 +60,7 @@ async function printState(get: GetText, path: string, name: string, request: His
       `applying this may keep what was added since: ${added.join(', ')}. balsactl undo with --to ${revision} restores it exactly`,
     ]);
   const shown = request.isFull ? object : asManifest(object);
-  process.stdout.write(request.output ? serialize(request, shown) : writeYaml(shown));
+  printResult(request, shown, () => writeYaml(shown));
 }
 
 /** Does what `balsactl history` was asked. */

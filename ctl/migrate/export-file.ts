@@ -3,6 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import type { KubernetesObject, Resource } from '../../daemon/apimachinery/resource.ts';
+import { resourceName } from '../../daemon/client/resource-path.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { replaceFile } from '../../daemon/lib/replace-file.ts';
 
@@ -45,10 +46,6 @@ export interface ClusterExport {
   /** The resources that have objects. */
   readonly resources: readonly ExportedResource[];
 }
-
-/** Such as `deployments.apps`, or `pods`. */
-export const resourceName = ({ resource, group }: Pick<ResourceType, 'resource' | 'group'>): string =>
-  group === '' ? resource : `${resource}.${group}`;
 
 /** Such as `Deployment shop/web`. */
 export function describeObject({ kind, metadata }: KubernetesObject): string {

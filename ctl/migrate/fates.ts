@@ -3,9 +3,10 @@ import { keyOf } from '../../daemon/apimachinery/object-key.ts';
 import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../daemon/apimachinery/resource.ts';
 import { services } from '../../daemon/apimachinery/types/resources.ts';
+import { resourceName } from '../../daemon/client/resource-path.ts';
 import { withoutInstaller } from './edits/edited-fields.ts';
 import { editedLocalStorage } from './edits/local-storage.ts';
-import { type ClusterExport, describeObject, objectsOf, type ResourceType, resourceName } from './export-file.ts';
+import { type ClusterExport, describeObject, objectsOf, type ResourceType } from './export-file.ts';
 import { defaultPolicy, isEditedRbac, isRbac, roleNameOf } from './rbac/policy.ts';
 import {
   addonOf,

@@ -23,7 +23,7 @@ import { readFastFailover } from '../cluster/settings.ts';
 import { outlookOf, worstFirst } from '../losses/lost-node.ts';
 import type { Outlook } from '../losses/outlook.ts';
 import { afterFailover } from '../losses/volume-failover.ts';
-import { type OutputFlags, serialize } from '../output/output.ts';
+import { type OutputFlags, printResult } from '../output/output.ts';
 import { oneLine } from '../output/terminal.ts';
 import { count, some } from '../output/words.ts';
 import { type Refusal, refusalLines } from '../scheduling/objections.ts';
@@ -241,5 +241,5 @@ function reportText({ node, pods, warnings, notChecked, obstacles }: LossReport)
 export async function printLossReport(program: Command, node: string, flags: OutputFlags): Promise<void> {
   const losses = await withServer(program, (client) => readLossReport(program, client, node));
   const report = await withObstacles(program, losses);
-  process.stdout.write(flags.output ? serialize(flags, report) : reportText(report));
+  printResult(flags, report, () => reportText(report));
 }

@@ -70,17 +70,13 @@ function wrap(text: string, indent: string): string {
 }
 
 /** The fields of an object: with what they mean, or, `deep`, with theirs in turn. */
-function fields(schemas: Schemas, schema: Schema, deep: boolean, indent = '  ', above: readonly Schema[] = []): string {
-  return Object.entries(schema.properties ?? {})
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, field]) => {
-      const required = schema.required?.includes(name) === true ? ' -required-' : '';
-      const head = `${indent}${name}\t<${typeName(schemas, field)}>${required}\n`;
-      if (!deep) return `${head}${wrap(resolve(schemas, field).description ?? '<no description>', `${indent}  `)}\n`;
-      const below = inner(schemas, field);
-      // Some schemas hold themselves.
-      const seen = above.some(({ properties }) => properties === below.properties);
-      return seen ? head : head + fields(schemas, below, true, `${indent}  `, [...above, below]);
+function fieldsText(fields: readonly ExplainedField[], deep: boolean, indent = '  '): string {
+  return fields
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, type, required, description, fields: below = [] }) => {
+      const head = `${indent}${name}\t<${type}>${required ? ' -required-' : ''}\n`;
+      const further = `${indent}  `;
+      return head + (deep ? fieldsText(below, true, further) : `${wrap(description || '<no description>', further)}\n`);
     })
     .join('');
 }
@@ -124,7 +120,8 @@ export function explain(schemas: Schemas, what: Kind, path: readonly string[], d
     path.length === 0 ? '' : `FIELD: ${path.at(-1)} <${typeName(schemas, field)}>\n\n\n`,
     `DESCRIPTION:\n${wrap(description || '<no description>', '    ')}    \n`,
   ];
-  const below = target.properties === undefined ? '\n' : `FIELDS:\n${fields(schemas, target, deep, '  ', [target])}\n`;
+  const fields = fieldsText(fieldFacts(schemas, target, deep, [target]), deep);
+  const below = target.properties === undefined ? '\n' : `FIELDS:\n${fields}\n`;
   return head.join('') + below;
 }
 

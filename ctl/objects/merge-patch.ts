@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isObject } from '../../daemon/apimachinery/json-value.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
-
-const isMap = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** The merge patch (RFC 7386) that makes `after` of `before`; undefined when they are the same. */
 export function mergePatchBetween(before: Fields, after: Fields): Fields | undefined {
@@ -11,7 +10,7 @@ export function mergePatchBetween(before: Fields, after: Fields): Fields | undef
     const [old, fresh] = [before[key], after[key]];
     if (isDeepStrictEqual(old, fresh)) continue;
     // In a merge patch, null is what takes a field away.
-    changes[key] = isMap(old) && isMap(fresh) ? mergePatchBetween(old, fresh) : (fresh ?? null);
+    changes[key] = isObject(old) && isObject(fresh) ? mergePatchBetween(old, fresh) : (fresh ?? null);
   }
   return Object.keys(changes).length === 0 ? undefined : changes;
 }

@@ -3,11 +3,7 @@
 
 import { parseExact, stringifyExact } from '../../daemon/apimachinery/exact-json.ts';
 import { type KubernetesObject, type ObjectList, withItemTypes } from '../../daemon/apimachinery/resource.ts';
-import {
-  type GetRequest,
-  GetRequest_Format,
-  type PatchResponse,
-} from '../../proto/generated/balsa/control/v1/control.ts';
+import { GetRequest, GetRequest_Format, type PatchResponse } from '../../proto/generated/balsa/control/v1/control.ts';
 import { type PatchOptions, patchTypes } from '../client/api-client.ts';
 import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
@@ -46,29 +42,20 @@ export const noneFound = (
   noun = 'resources',
 ): string => `No ${noun} found${allNamespaces ? '' : ` in ${namespace || 'default'} namespace.`}\n`;
 
-/** A request for everything of a resource; `change` narrows it down. */
-export const wholeRequest = (change: Partial<GetRequest> & Pick<GetRequest, 'resource'>): GetRequest => ({
-  namespace: '',
-  allNamespaces: false,
-  name: '',
-  labelSelector: '',
-  fieldSelector: '',
-  format: GetRequest_Format.JSON,
-  ...change,
-});
+type ObjectQuery = Partial<GetRequest> & Pick<GetRequest, 'resource'>;
 
-export async function get<T>(
-  client: ControlClient,
-  what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
-  signal?: AbortSignal,
-): Promise<T> {
+/** A request for everything of a resource; `change` narrows it down. */
+export const wholeRequest = (change: ObjectQuery): GetRequest =>
+  GetRequest.create({ format: GetRequest_Format.JSON, ...change });
+
+export async function get<T>(client: ControlClient, what: ObjectQuery, signal?: AbortSignal): Promise<T> {
   const { body } = await client.get(wholeRequest(what), { signal });
   return parseExact(body.toString('utf8')) as T;
 }
 
 export const list = async <T extends KubernetesObject>(
   client: ControlClient,
-  what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
+  what: ObjectQuery,
 ): Promise<readonly T[]> => withItemTypes(await get<ObjectList<T>>(client, what)).items;
 
 export interface WatchEvent<T> {
@@ -77,10 +64,7 @@ export interface WatchEvent<T> {
 }
 
 /** Changes, beginning with what is there; leaving the loop hangs up. */
-export async function* watch<T>(
-  client: ControlClient,
-  what: Partial<GetRequest> & Pick<GetRequest, 'resource'>,
-): AsyncIterable<WatchEvent<T>> {
+export async function* watch<T>(client: ControlClient, what: ObjectQuery): AsyncIterable<WatchEvent<T>> {
   for await (const { event } of client.watch(wholeRequest(what)))
     yield parseExact(event.toString('utf8')) as WatchEvent<T>;
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../daemon/apimachinery/types/apps-v1.ts';
 import type { PodTemplateSpec } from '../../daemon/apimachinery/types/core-v1.ts';
+import { own } from '../../daemon/lib/own-keys.ts';
 
 /** Where a rollout stands, in kubectl's words. */
 export interface Progress {
@@ -72,24 +73,20 @@ function statefulSetProgress({ spec, status }: StatefulSet): Progress {
       );
 }
 
+const kinds: Readonly<Record<string, readonly [noun: string, (object: never) => Progress]>> = {
+  Deployment: ['deployment', deploymentProgress],
+  DaemonSet: ['daemon set', daemonSetProgress],
+  StatefulSet: ['statefulset', statefulSetProgress],
+};
+
 /** Throws an Error for a kind that does not roll out. */
 export function rolloutProgress(object: Workload): Progress {
-  switch (object.kind) {
-    case 'Deployment':
-      return isObserved(object)
-        ? deploymentProgress(object as Deployment)
-        : waiting('Waiting for deployment spec update to be observed...');
-    case 'DaemonSet':
-      return isObserved(object)
-        ? daemonSetProgress(object as DaemonSet)
-        : waiting('Waiting for daemon set spec update to be observed...');
-    case 'StatefulSet':
-      return isObserved(object)
-        ? statefulSetProgress(object as StatefulSet)
-        : waiting('Waiting for statefulset spec update to be observed...');
-    default:
-      throw new Error(`a ${object.kind} does not roll out: name a Deployment, DaemonSet or StatefulSet`);
-  }
+  const [noun, progressOf] = own(kinds, object.kind ?? '') ?? [];
+  if (progressOf === undefined)
+    throw new Error(`a ${object.kind} does not roll out: name a Deployment, DaemonSet or StatefulSet`);
+  return isObserved(object)
+    ? progressOf(object as never)
+    : waiting(`Waiting for ${noun} spec update to be observed...`);
 }
 
 export interface Revision {

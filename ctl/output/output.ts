@@ -23,6 +23,11 @@ export const serialize = ({ output }: OutputFlags, value: unknown): string =>
     ? writeYaml(parse(toJson(value), { intAsBigInt: true }))
     : toJson(value);
 
+/** Prints a command's result: `value` with `-o`, and else the text for people. */
+export function printResult(flags: OutputFlags, value: unknown, text: () => string): void {
+  process.stdout.write(flags.output ? serialize(flags, value) : text());
+}
+
 /** Returns one of several results: a line of JSON, or a YAML document. */
 export const streamItem = (flags: OutputFlags, facts: object): string =>
   flags.output === 'yaml' ? `---\n${serialize(flags, facts)}` : toJson(facts, 0);

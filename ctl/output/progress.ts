@@ -7,9 +7,9 @@ const intervalMs = 100;
 
 const clearLine = (): string => controlSequence('\r\x1b[K');
 
-export interface Progress {
+/** Disposing of it clears the bar. */
+export interface Progress extends Disposable {
   add(bytes: number): void;
-  end(): void;
 }
 
 export function progressLine(what: string, done: number, expected: number): string {
@@ -37,7 +37,7 @@ export function showProgress(what: string, expected: () => number): Progress {
       drawn = performance.now();
       process.stderr.write(`${clearLine()}${progressLine(what, done, expected())}`);
     },
-    end() {
+    [Symbol.dispose]() {
       if (shown) process.stderr.write(clearLine());
     },
   };

@@ -2,13 +2,14 @@
 import { type HelmChartConfig, helmGroup } from '../../daemon/apimachinery/balsa/helm-chart.ts';
 import { isConditionTrue, isPodTerminal } from '../../daemon/apimachinery/conditions.ts';
 import { equalJson } from '../../daemon/apimachinery/json-value.ts';
+import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import type { Job } from '../../daemon/apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import { own } from '../../daemon/lib/own-keys.ts';
 import { gitOpsWarning } from '../objects/gitops.ts';
 import { type ApiObject, crdKind, groupKind } from './api.ts';
 import { isTokenSecret, valueAt } from './cluster-fields.ts';
-import { controllerOf, ownerName } from './owners.ts';
+import { ownerName } from './owners.ts';
 
 type Caveat = string | false | undefined;
 

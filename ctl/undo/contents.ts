@@ -1,6 +1,7 @@
 // Plans the return of what was deleted with a namespace or a CRD.
 
 import type { DeletedContents, DeletedObject } from '../../daemon/apimachinery/balsa/history.ts';
+import { controllerOf } from '../../daemon/apimachinery/owner-reference.ts';
 import { errorMessage } from '../../daemon/lib/errors.ts';
 import { KeyedSemaphore } from '../../daemon/lib/semaphore.ts';
 import { formatLocalTime } from '../history/times.ts';
@@ -8,7 +9,6 @@ import { type ApiObject, crdKind, groupKind, read, type Subject, stopsUndo, subj
 import { hasFinished } from './caveats.ts';
 import { changesTo, valueAt } from './cluster-fields.ts';
 import { type EarlierState, type FixedMoment, NoEarlierStateError, stateAtMoment } from './earlier-state.ts';
-import { controllerOf } from './owners.ts';
 import { type Candidate, planObject } from './plan-object.ts';
 import type { Steps } from './step.ts';
 

@@ -4,9 +4,6 @@ import { type ApiObject, groupKind, readIfAllowed, resourceOfKind, type UndoApi 
 
 export const ownerName = (owner: OwnerReference): string => `${groupKind(owner).toLowerCase()}/${owner.name}`;
 
-export const controllerOf = ({ metadata }: ApiObject): OwnerReference | undefined =>
-  metadata.ownerReferences?.find(({ controller }) => controller);
-
 async function presentUid(
   api: UndoApi,
   { apiVersion, kind, name }: OwnerReference,

@@ -56,25 +56,21 @@ async function take({ send, sleep }: UpgradeContext, step: Partial<UpgradeStep>)
   });
 }
 
-export async function sendArchive(
-  context: UpgradeContext,
-  node: string,
-  { file, sha256, bytes }: Archive,
-): Promise<void> {
-  context.report(node, 'sending', `sending ${file}`);
-  const progress = showProgress(node, () => bytes);
-  try {
-    let offset = 0n;
-    for await (const chunk of createReadStream(file, { highWaterMark: chunkBytes })) {
-      await take(context, { node, action: Action.UPLOAD, sha256, offset, chunk });
-      offset += BigInt(chunk.length);
-      progress.add(chunk.length);
-    }
-  } finally {
-    progress.end();
+async function upload(context: UpgradeContext, node: string, { file, sha256, bytes }: Archive): Promise<void> {
+  using progress = showProgress(node, () => bytes);
+  let offset = 0n;
+  for await (const chunk of createReadStream(file, { highWaterMark: chunkBytes })) {
+    await take(context, { node, action: Action.UPLOAD, sha256, offset, chunk });
+    offset += BigInt(chunk.length);
+    progress.add(chunk.length);
   }
+}
+
+export async function sendArchive(context: UpgradeContext, node: string, archive: Archive): Promise<void> {
+  context.report(node, 'sending', `sending ${archive.file}`);
+  await upload(context, node, archive);
   context.report(node, 'unpacking', 'unpacking');
-  await take(context, { node, action: Action.UNPACK, sha256 });
+  await take(context, { node, action: Action.UNPACK, sha256: archive.sha256 });
 }
 
 export function startTrial(context: UpgradeContext, node: string, { sha256, version }: Archive): Promise<void> {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { BackupsService, type VolumeBackup } from '../../proto/generated/balsa/control/v1/backups.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { withService } from '../client/connection.ts';
 import { serverTime } from '../client/server-clock.ts';
 import type { BackupsClient } from '../client/services.ts';
 import { formatAge, formatBytes, formatColumns } from '../output/columns.ts';
@@ -12,10 +12,8 @@ export interface BackupsFlags extends OutputFlags {
   readonly allNamespaces?: boolean;
 }
 
-export async function withBackups<T>(program: Command, work: (client: BackupsClient) => Promise<T>): Promise<T> {
-  using client = connect(program.opts<ConnectionFlags>(), BackupsService);
-  return await work(client);
-}
+export const withBackups = <T>(program: Command, work: (client: BackupsClient) => Promise<T>): Promise<T> =>
+  withService(program, BackupsService, work);
 
 export const shortIdOf = ({ id }: VolumeBackup): string => id.slice(0, 8);
 export const ageOf = ({ time }: VolumeBackup): string => formatAge((serverTime() - Date.parse(time)) / 1000);

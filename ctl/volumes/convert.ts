@@ -4,6 +4,7 @@ import type { VolumesClient } from '../client/services.ts';
 import { type OutputFlags, tell } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
 import { follow } from './follow.ts';
+import { describePods } from './restore-advice.ts';
 
 export interface ConvertFlags extends OutputFlags {
   readonly namespace?: string;
@@ -51,9 +52,9 @@ function printPlan({ conversions, pods }: ConvertResponse, named: string, flags:
   lines.push(consequence);
   if (pods.length > 0) {
     const forGood = flags.force ? ' A pod without a controller does not come back.' : '';
-    const subject = `${pods.length === 1 ? 'pod' : 'the pods'} ${pods.join(', ')}`;
+
     lines.push(
-      `This stops ${subject} while the changed files are copied again: minutes, for a large database.${forGood}`,
+      `This stops ${describePods(pods)} while the changed files are copied again: minutes, for a large database.${forGood}`,
     );
   }
   process.stderr.write(`${lines.join('\n')}\n`);

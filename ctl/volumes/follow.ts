@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { type VolumeOperation, VolumesService } from '../../proto/generated/balsa/control/v1/volumes.ts';
-import { type ConnectionFlags, connect } from '../client/connection.ts';
+import { withService } from '../client/connection.ts';
 import { retrying } from '../client/outage.ts';
 import type { VolumesClient } from '../client/services.ts';
 import { formatBytes } from '../output/columns.ts';
@@ -23,10 +23,8 @@ const stepTexts: Readonly<Record<string, string>> = {
   Undo: 'undoing',
 };
 
-export async function withVolumes<T>(program: Command, work: (client: VolumesClient) => Promise<T>): Promise<T> {
-  using client = connect(program.opts<ConnectionFlags>(), VolumesService);
-  return await work(client);
-}
+export const withVolumes = <T>(program: Command, work: (client: VolumesClient) => Promise<T>): Promise<T> =>
+  withService(program, VolumesService, work);
 
 export const describeStep = ({ step, waitingFor }: VolumeOperation): string =>
   `${stepTexts[step] ?? step}${waitingFor && ` (waiting: ${waitingFor})`}`;

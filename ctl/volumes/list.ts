@@ -1,10 +1,10 @@
-import type { Node, PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
+import type { PersistentVolume } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { operationOf } from '../../daemon/volumes/operations/rules/operation.ts';
 import { lookupIn, type NodeLookup } from '../../daemon/volumes/replication/rules/copy-health.ts';
 import { replicationHealth } from '../../daemon/volumes/replication/rules/health.ts';
 import { apiOf } from '../client/api-client.ts';
-import { isForbidden } from '../client/errors.ts';
+import { unlessForbidden } from '../client/errors.ts';
 import type { ControlClient } from '../client/services.ts';
 import { readUsages } from '../cluster/volume-usage.ts';
 import { formatBytes, formatColumns } from '../output/columns.ts';
@@ -16,15 +16,6 @@ import { listVolumes, rowsOf } from './volume-rows.ts';
 
 const headings = ['name', 'status', 'claim', 'reclaim', 'node', 'path', 'size', 'used', 'inodes', 'operation'];
 const unknown = '<unknown>';
-
-const listNodes = (client: ControlClient): Promise<readonly Node[] | undefined> =>
-  apiOf(client)
-    .items(resources.nodes)
-    .catch((error: unknown) => {
-      if (!isForbidden(error)) throw error;
-      process.stderr.write('Warning: directories without a PersistentVolume are left out: you may not list nodes\n');
-      return undefined;
-    });
 
 /** Returns the columns that come from the PersistentVolume. A leftover directory has no PersistentVolume, and so no reclaim policy. */
 function factsOf(volume: PersistentVolume | undefined, nodeNamed: NodeLookup) {
@@ -46,7 +37,9 @@ function factsOf(volume: PersistentVolume | undefined, nodeNamed: NodeLookup) {
 export async function printVolumes(client: ControlClient, flags: OutputFlags, namespace?: string): Promise<void> {
   const volumes = await listVolumes(client);
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
-  const nodes = await listNodes(client);
+  const nodes = await unlessForbidden(apiOf(client).items(resources.nodes));
+  if (nodes === undefined)
+    process.stderr.write('Warning: directories without a PersistentVolume are left out: you may not list nodes\n');
   const nodeNamed = lookupIn(nodes);
   const directories = rowsOf(volumes, nodes).filter(({ claim }) => !namespace || claim.startsWith(`${namespace}/`));
   const usages = await readUsages(client, directories);

@@ -21,6 +21,10 @@ export function resourcePath(resource: Addressable, { namespace, name, subresour
   return `${root}${scope}/${resource.resource}${object}${part}`;
 }
 
+/** Such as `pods` or `jobs.batch`. */
+export const resourceName = ({ resource, group }: Pick<Resource, 'resource' | 'group'>): string =>
+  group === '' ? resource : `${resource}.${group}`;
+
 /** `?a=1&b=x` of what is there; empty when nothing is. */
 export function queryString(parameters: Readonly<Record<string, string | number | boolean | undefined>>): string {
   const query = new URLSearchParams();

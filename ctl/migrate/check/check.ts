@@ -1,6 +1,6 @@
 import { kebab } from '../../../daemon/config/options.ts';
 import { exitCodes } from '../../command-line/exit-codes.ts';
-import { type OutputFlags, serialize } from '../../output/output.ts';
+import { type OutputFlags, printResult } from '../../output/output.ts';
 import { escapeControls } from '../../output/terminal.ts';
 import type { ReadCluster } from '../export/read-cluster.ts';
 import type { Finding } from './finding.ts';
@@ -86,6 +86,6 @@ export function formatReport({
 /** `balsactl migrate check`. Exits with 1 if something will not work. */
 export function checkCluster(read: ReadCluster, flags: OutputFlags): void {
   const report = reportOf(read, read.exported.source.distribution === 'k3s' ? hostFindings() : []);
-  process.stdout.write(flags.output ? serialize(flags, report) : formatReport(report));
+  printResult(flags, report, () => formatReport(report));
   if (report.findings.some(({ severity }) => severity === 'fails')) process.exitCode = exitCodes.refused;
 }

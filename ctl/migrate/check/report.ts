@@ -1,6 +1,8 @@
 // The findings of `migrate check`, as data.
+
+import { resourceName } from '../../../daemon/client/resource-path.ts';
 import type { ReadCluster } from '../export/read-cluster.ts';
-import { type ClusterSettings, resourceName, type Source } from '../export-file.ts';
+import type { ClusterSettings, Source } from '../export-file.ts';
 import type { Fates } from '../fates.ts';
 import { ownPartsOf } from '../own-parts.ts';
 import { oldVolumesOf } from '../volumes/old-volumes.ts';

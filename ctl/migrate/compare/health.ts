@@ -4,8 +4,9 @@ import { controllerOf } from '../../../daemon/apimachinery/owner-reference.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import type { DaemonSet, Deployment } from '../../../daemon/apimachinery/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod, Service } from '../../../daemon/apimachinery/types/core-v1.ts';
+import { resourceName } from '../../../daemon/client/resource-path.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
-import { type ResourceType, resourceName } from '../export-file.ts';
+import type { ResourceType } from '../export-file.ts';
 
 interface Measure {
   /** The thing that is counted, such as `ready pods`. Without a unit, the count is 0 or 1. */

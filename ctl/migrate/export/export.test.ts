@@ -102,7 +102,7 @@ t.test('every page is read, in the storage version, and a gap stops the export',
     if (answer === undefined) throw new SourceError(500, 'broken');
     return answer;
   };
-  const read = await readCluster({ server: 'old', json, bytes: async (path) => Buffer.from(path), close() {} });
+  const read = await readCluster({ server: 'old', json, bytes: async (path) => Buffer.from(path) });
   t.same(
     read.exported.resources
       .slice(2)

@@ -4,13 +4,8 @@ import { keyOf } from '../../../daemon/apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type ObjectList } from '../../../daemon/apimachinery/resource.ts';
 import type { APIGroupList, APIResourceList } from '../../../daemon/apimachinery/types/meta-v1.ts';
 import { apiservices, customresourcedefinitions, namespaces } from '../../../daemon/apimachinery/types/resources.ts';
-import {
-  type ClusterExport,
-  type ExportedResource,
-  objectsOf,
-  type ResourceType,
-  resourceName,
-} from '../export-file.ts';
+import { resourceName } from '../../../daemon/client/resource-path.ts';
+import { type ClusterExport, type ExportedResource, objectsOf, type ResourceType } from '../export-file.ts';
 import { distributionOf, settingsOf } from './settings.ts';
 import { type SourceApi, SourceError } from './source-api.ts';
 

@@ -29,12 +29,11 @@ export class SourceError extends Error {
   }
 }
 
-export interface SourceApi {
+export interface SourceApi extends Disposable {
   readonly server: string;
   /** Both throw a SourceError for any status but 200. */
   bytes(path: string): Promise<Buffer>;
   json<T>(path: string): Promise<T>;
-  close(): void;
 }
 
 /**
@@ -92,5 +91,5 @@ export function connectToSource(kubeconfig: FoundKubeconfig): SourceApi {
   }
 
   const json = async <T>(path: string): Promise<T> => parseExact((await bytes(path)).toString('utf8')) as T;
-  return { server, bytes, json, close: () => agent.destroy() };
+  return { server, bytes, json, [Symbol.dispose]: () => agent.destroy() };
 }

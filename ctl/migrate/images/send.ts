@@ -30,7 +30,7 @@ const reserve = { used: 0.05, unused: 0.15 };
 
 async function upload(archive: ImageArchive, started: Upload): Promise<void> {
   const { answer, send, isOver, end, cancel } = paced(started);
-  const progress = showProgress('', () => archive.bytes);
+  using progress = showProgress('', () => archive.bytes);
   const write = async (): Promise<void> => {
     for await (const chunk of archive.chunks()) {
       await send(chunk);
@@ -44,8 +44,6 @@ async function upload(archive: ImageArchive, started: Upload): Promise<void> {
   } catch (error) {
     cancel();
     throw error;
-  } finally {
-    progress.end();
   }
 }
 

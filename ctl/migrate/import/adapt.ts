@@ -31,9 +31,10 @@ import type { Pod, Secret, Service } from '../../../daemon/apimachinery/types/co
 import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-v1.ts';
 import { daemonsets, nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
+import { resourceName } from '../../../daemon/client/resource-path.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { localPathProvisioner } from '../../../daemon/volumes/directories/rules/volume.ts';
-import { type ClusterExport, objectsOf, type ResourceType, resourceName } from '../export-file.ts';
+import { type ClusterExport, objectsOf, type ResourceType } from '../export-file.ts';
 import { helmInputTenants, latestRecordOf, type TenantOfInput, valuesSecretsOf } from '../helm-inputs.ts';
 import { nodeAddressesOf } from '../traefik-need.ts';
 import { runsOnClosedNode } from './closed-nodes.ts';

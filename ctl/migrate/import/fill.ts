@@ -3,13 +3,13 @@
 import { helmchartconfigs, helmcharts } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
 import { services } from '../../../daemon/apimachinery/types/resources.ts';
+import { resourceName } from '../../../daemon/client/resource-path.ts';
 import { grpcStatus } from '../../../daemon/transport/grpc/status.ts';
 import type { SettingChange } from '../../../proto/generated/balsa/control/v1/settings.ts';
 import { retrying } from '../../client/outage.ts';
 import { changeSettings, listOptions } from '../../cluster/settings.ts';
 import { escapeControls } from '../../output/terminal.ts';
 import { findingsOf } from '../check/report.ts';
-import { resourceName } from '../export-file.ts';
 import { planVolumes } from '../volumes/index.ts';
 import { keepDefaultClasses } from './default-classes.ts';
 import type { Import } from './import.ts';

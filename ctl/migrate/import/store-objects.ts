@@ -2,12 +2,12 @@
 
 import { equalJson } from '../../../daemon/apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../../daemon/apimachinery/resource.ts';
+import { resourceName } from '../../../daemon/client/resource-path.ts';
 import { errorMessage } from '../../../daemon/lib/errors.ts';
 import { pollUntil } from '../../../daemon/lib/retry.ts';
 import { grpcStatus, hasStatus } from '../../../daemon/transport/grpc/status.ts';
 import { showLine } from '../../output/progress.ts';
 import { differingFields } from '../edits/edited-fields.ts';
-import { resourceName } from '../export-file.ts';
 import type { Notes } from './notes.ts';
 import type { TypedObject } from './plan.ts';
 import type { Target } from './target.ts';
