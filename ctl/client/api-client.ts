@@ -13,8 +13,8 @@ import type {
   WriteOptions,
 } from '../../daemon/client/api-client.ts';
 import { type Addressable, queryString, resourceName, resourcePath } from '../../daemon/client/resource-path.ts';
-import { httpCodeOf } from '../../daemon/rpc/grpc-status.ts';
 import type { CallOptions } from '../../daemon/transport/grpc/channel.ts';
+import { httpCodeOf } from '../../daemon/transport/grpc/http-status.ts';
 import { GrpcError, grpcStatus } from '../../daemon/transport/grpc/status.ts';
 import { PatchRequest_Type } from '../../proto/generated/balsa/control/v1/control.ts';
 import { linesOf } from './raw.ts';

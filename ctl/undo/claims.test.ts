@@ -76,7 +76,7 @@ t.test("a claim's own backup comes before a newer one by a trial restore of the 
 t.test("a claim takes no volume that is another's, is being deleted, or cannot be read", async (t) => {
   const metadata = { namespace: 'shop', name: 'data' };
   const claim = { metadata: { ...metadata, annotations: { [boundByController]: 'yes' } }, spec: { volumeName: 'v' } };
-  const planWith = (get: () => Promise<object>) => planClaim({ get, update: async () => ({}) }, claim, claim);
+  const planWith = (get: () => Promise<object>) => planClaim({ get, update: async () => ({}) } as never, claim, claim);
   const volume = (persistentVolumeReclaimPolicy: string, name = 'data') => {
     const spec = { persistentVolumeReclaimPolicy, claimRef: { ...metadata, name, uid: 'gone' } };
     return async () => ({ metadata: { resourceVersion: '1' }, spec });
@@ -107,7 +107,7 @@ t.test("what a user writes into a claim does not get it an earlier namespace's b
   const backupFor = async (volumeName: string, phase: string, more = {}, uid = '2') => {
     const metadata = { namespace: 'shop', name: 'data', uid, annotations: { [boundByController]: 'yes', ...more } };
     const claim = { metadata, spec: { volumeName }, status: { phase } };
-    return (await planClaim(api, claim, claim)).backup;
+    return (await planClaim(api as never, claim, claim)).backup;
   };
   t.equal(await backupFor('pvc-1', 'Pending'), undefined);
   t.equal(await backupFor('pvc-1', 'Lost'), undefined);
@@ -123,7 +123,7 @@ t.test('a claim that only named the retained volume of an earlier claim does not
   const api = { get: async () => ({ metadata: { resourceVersion: '1' }, spec }), update: async () => ({}) };
   for (const phase of ['Pending', 'Lost']) {
     const claim = { metadata: { ...metadata, uid: 'later' }, spec: { volumeName: 'v' }, status: { phase } };
-    const { steps, notes } = await planClaim(api, claim, claim);
+    const { steps, notes } = await planClaim(api as never, claim, claim);
     t.same(steps, []);
     t.match(notes, [/belongs to another claim of that name/]);
   }

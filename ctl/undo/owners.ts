@@ -10,7 +10,8 @@ async function presentUid(
   namespace = '',
 ): Promise<string | undefined> {
   const resource = await resourceOfKind(api, apiVersion, kind);
-  const owner = resource && (await readIfAllowed(api, { resource, key: { namespace, name } }));
+  if (resource === undefined) return undefined;
+  const owner = await readIfAllowed(api, { resource, key: { namespace, name } });
   return owner === 'forbidden' || owner?.metadata.deletionTimestamp !== undefined ? undefined : owner?.metadata.uid;
 }
 

@@ -9,7 +9,7 @@ const volume = { metadata: { name: 'pvc-1', resourceVersion: '7' }, spec: { host
 
 /** A server that answers each list of claims or volumes with `items`, and can do nothing else but `more`. */
 const listing = (items: object[] | Error, more = {}) =>
-  ({ ...listingControl({ persistentvolumeclaims: items, persistentvolumes: items }), ...more }) as never;
+  listingControl({ persistentvolumeclaims: items, persistentvolumes: items }, more);
 
 t.test('a volume that may be in use is not removed', async (t) => {
   const claim = { metadata: { namespace: 'team', name: 'db' }, spec: { volumeName: 'pvc-1' } };

@@ -13,10 +13,10 @@ import {
   type MethodDefinition,
   requireAdministrator,
 } from '../rpc/call-adapters.ts';
-import { grpcStatusOf, httpCodeOf } from '../rpc/grpc-status.ts';
 import { inProcessCaller } from '../rpc/rest-caller.ts';
 import { StoreError } from '../store/store.ts';
 import { clientAddressOf } from '../transport/client-address.ts';
+import { grpcStatusOf, httpCodeOf } from '../transport/grpc/http-status.ts';
 import type { OnDemandMethod } from '../transport/grpc/server.ts';
 import type { ServerCall } from '../transport/grpc/server-call.ts';
 import { type CallStatus, GrpcError, grpcStatus } from '../transport/grpc/status.ts';

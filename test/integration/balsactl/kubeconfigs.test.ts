@@ -87,7 +87,7 @@ const pluginRuns = (): unknown[] =>
 async function userOfBalsactl(kubeconfig: string): Promise<unknown> {
   try {
     using client = connect({ kubeconfig });
-    const review = await apiOf(client).create(resources.selfsubjectreviews, {});
+    const review = await apiOf(client).create(resources.selfsubjectreviews, { metadata: {} });
     return review.status.userInfo;
   } catch (error) {
     return errorMessage(error);

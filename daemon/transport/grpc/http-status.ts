@@ -1,5 +1,4 @@
-import type { ApiError } from '../apimachinery/api-error.ts';
-import { grpcStatus } from '../transport/grpc/status.ts';
+import { grpcStatus } from './status.ts';
 
 /** Each gRPC status, its HTTP status in the audit log, and the statuses of the Kubernetes API that become it. */
 const statuses: readonly { grpc: number; audited: number; from?: readonly number[] }[] = [
@@ -19,7 +18,7 @@ const statuses: readonly { grpc: number; audited: number; from?: readonly number
   { grpc: grpcStatus.unauthenticated, audited: 401, from: [401] },
 ];
 
-export const grpcStatusOf = (error: ApiError): { code: number; details: string } => ({
+export const grpcStatusOf = (error: { code: number; message: string }): { code: number; details: string } => ({
   code: statuses.find(({ from }) => from?.includes(error.code))?.grpc ?? grpcStatus.unknown,
   details: error.message,
 });
