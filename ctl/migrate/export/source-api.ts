@@ -29,7 +29,7 @@ export class SourceError extends Error {
   }
 }
 
-export interface SourceApi extends Disposable {
+export interface SourceApi {
   readonly server: string;
   /** Both throw a SourceError for any status but 200. */
   bytes(path: string): Promise<Buffer>;
@@ -57,7 +57,7 @@ function messageOf(body: Buffer): string {
   }
 }
 
-export function connectToSource(kubeconfig: FoundKubeconfig): SourceApi {
+export function connectToSource(kubeconfig: FoundKubeconfig): SourceApi & Disposable {
   const { server, ca, tlsServerName: servername } = kubeconfig.context;
   const user = credentialsOf(kubeconfig);
   const agent = new ProxyAgent(
