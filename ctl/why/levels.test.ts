@@ -16,7 +16,7 @@ import { walkFrom } from './walk.ts';
 
 const now = Date.parse('2030-01-01T12:00:00Z');
 const ago = (seconds) => new Date(now - seconds * 1000).toISOString();
-const object = (apiVersion, kind, spec, status, owner?) => ({
+const object = (apiVersion, kind, spec?, status?, owner?) => ({
   apiVersion,
   kind,
   metadata: {

@@ -16,6 +16,13 @@ const map = (name: string, data: Record<string, string> = {}, namespace = 'x'): 
   data,
 });
 
+function setUp(t) {
+  const [client, clock] = [new FakeClient(), new ManualClock()];
+  const informers = createSharedInformers(client, logger, { clock, random: () => 0.5 });
+  t.teardown(() => informers.stop());
+  return { client, clock, informers };
+}
+
 function recorded() {
   const log: string[] = [];
   return {
@@ -30,9 +37,8 @@ function recorded() {
 }
 
 t.test('cache, handlers and indexes follow the API', async (t) => {
-  const client = new FakeClient();
+  const { client, informers } = setUp(t);
   client.seed(configmaps, map('a', { k: '1' }), map('b'), map('c', {}, 'y'));
-  const informers = createSharedInformers(client, logger);
   const informer = informers.informer(configmaps);
   t.equal(informers.informer(configmaps), informer, 'shared by all who ask');
   t.not(informers.informer(configmaps, { namespace: 'y' }), informer);
@@ -71,10 +77,8 @@ t.test('cache, handlers and indexes follow the API', async (t) => {
 });
 
 t.test('after a compaction it lists again and tells the difference', async (t) => {
-  const clock = new ManualClock();
-  const client = new FakeClient();
+  const { client, clock, informers } = setUp(t);
   client.seed(configmaps, map('same'), map('changed', { v: '1' }), map('gone'), map('anew'));
-  const informers = createSharedInformers(client, logger, { clock });
   const { log, handler } = recorded();
   informers.informer(configmaps).addHandler(handler);
   await informers.start();
@@ -104,15 +108,12 @@ t.test('after a compaction it lists again and tells the difference', async (t) =
     'delete x/gone',
     'update x/changed {"v":"1"}->{"v":"2"}',
   ]);
-  await informers.stop();
 });
 
 t.test('a watch that breaks goes on from the last version without a list', async (t) => {
-  const client = new FakeClient();
+  const { client, clock, informers } = setUp(t);
   client.recordReads = true;
-  const clock = new ManualClock();
   client.seed(configmaps, map('a'));
-  const informers = createSharedInformers(client, logger, { clock });
   const { log, handler } = recorded();
   informers.informer(configmaps).addHandler(handler);
   await informers.start();
@@ -127,19 +128,16 @@ t.test('a watch that breaks goes on from the last version without a list', async
   t.same(log, ['add x/a', 'add x/b', 'add x/c']);
   t.equal(client.actions.filter((action) => action.verb === 'list').length, 1);
   t.equal(client.actions.filter((action) => action.verb === 'watch').length, 2);
-  await informers.stop();
 });
 
 t.test('failures are retried with growing, jittered delays', async (t) => {
-  const client = new FakeClient();
-  const clock = new ManualClock();
+  const { client, clock, informers } = setUp(t);
   let lists = 0;
   client.react((action) => {
     if (action.verb === 'list' && ++lists < 4) {
       throw apiError('ServiceUnavailable', 'starting');
     }
   });
-  const informers = createSharedInformers(client, logger, { clock, random: () => 0.5 });
   informers.informer(pods);
   const started = informers.start();
   for (const delay of [1200, 2400, 4800]) {
@@ -158,9 +156,8 @@ t.test('failures are retried with growing, jittered delays', async (t) => {
 });
 
 t.test('a handler that throws harms no other', async (t) => {
-  const client = new FakeClient();
+  const { client, informers } = setUp(t);
   client.seed(configmaps, map('a'));
-  const informers = createSharedInformers(client, logger);
   const { log, handler } = recorded();
   informers.informer(configmaps).addHandler({
     onAdd: () => {
@@ -170,7 +167,6 @@ t.test('a handler that throws harms no other', async (t) => {
   informers.informer(configmaps).addHandler(handler);
   await informers.start();
   t.same(log, ['add x/a']);
-  await informers.stop();
 });
 
 t.test('whatever happens, the cache comes to what the API holds', async () => {

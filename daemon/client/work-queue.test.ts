@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../apimachinery/api-error.ts';
@@ -9,23 +10,27 @@ import { createWorkQueue } from './work-queue.ts';
 
 /** Lets everything that is ready to run do so. */
 const turn = async () => {
-  for (let i = 0; i < 3; i++) {
-    await new Promise<void>((resolve) => setImmediate(resolve));
-  }
+  for (let i = 0; i < 3; i++) await setImmediate();
 };
 
+function queueFor(t, options = {}) {
+  const clock = new ManualClock();
+  const queue = createWorkQueue('test', { clock, ...options });
+  t.teardown(() => queue.shutDown());
+  return { queue, clock };
+}
+
 t.test("a namespace's backlog delays another namespace's key by one turn", async (t) => {
-  const queue = createWorkQueue('test');
+  const { queue } = queueFor(t);
   for (const key of ['a/1', 'a/2', 'a/3', 'b/1', 'node-1', 'node-2', 'b/2']) queue.add(key);
   const handled: string[] = [];
   queue.run(async (key) => void handled.push(key), 1);
   await eventually('all keys', () => handled.length === 7);
   t.same(handled, ['a/1', 'b/1', 'node-1', 'a/2', 'b/2', 'node-2', 'a/3']);
-  await queue.shutDown();
 });
 
 t.test('a namespace whose reconciles hang leaves workers to the others', async (t) => {
-  const queue = createWorkQueue('test', { workersPerNamespace: 2, namespaceOf: (key) => key[0] });
+  const { queue } = queueFor(t, { workersPerNamespace: 2, namespaceOf: (key) => key[0] });
   const running = new Map<string, () => void>();
   queue.run((key) => new Promise<void>((end) => running.set(key, end)), 3);
   for (const key of ['a1', 'a2', 'a3', 'b1']) queue.add(key);
@@ -37,11 +42,10 @@ t.test('a namespace whose reconciles hang leaves workers to the others', async (
   running.get('a1')();
   await eventually('the next key of the namespace', () => running.has('a3'));
   for (const end of running.values()) end();
-  await queue.shutDown();
 });
 
 t.test('many additions before a key is handled count as one', async (t) => {
-  const queue = createWorkQueue('test');
+  const { queue } = queueFor(t);
   queue.add('a');
   queue.add('b');
   queue.add('a');
@@ -57,7 +61,7 @@ t.test('many additions before a key is handled count as one', async (t) => {
 });
 
 t.test('a key added while it is handled is handled once more, never twice at a time', async (t) => {
-  const queue = createWorkQueue('test');
+  const { queue } = queueFor(t);
   const releases: (() => void)[] = [];
   let active = 0;
   let most = 0;
@@ -79,12 +83,10 @@ t.test('a key added while it is handled is handled once more, never twice at a t
   await turn();
   t.equal(releases.length, 2);
   t.equal(most, 1);
-  await queue.shutDown();
 });
 
 t.test('failures come back with growing delays until success', async (t) => {
-  const clock = new ManualClock();
-  const queue = createWorkQueue('test', { clock });
+  const { queue, clock } = queueFor(t);
   let runs = 0;
   queue.run(async () => {
     if (++runs < 4) {
@@ -104,12 +106,10 @@ t.test('failures come back with growing delays until success', async (t) => {
   }
   t.equal(queue.failures('a'), 0);
   t.equal(clock.pending, 0);
-  await queue.shutDown();
 });
 
 t.test('a reconcile that asks for a retry itself keeps its failures', async (t) => {
-  const clock = new ManualClock();
-  const queue = createWorkQueue('test', { clock });
+  const { queue, clock } = queueFor(t);
   queue.run(async (key) => queue.addRateLimited(key), 1);
   queue.add('a');
   await turn();
@@ -123,8 +123,7 @@ t.test('a reconcile that asks for a retry itself keeps its failures', async (t) 
 });
 
 t.test('the earliest delay of a key wins', async (t) => {
-  const clock = new ManualClock();
-  const queue = createWorkQueue('test', { clock });
+  const { queue, clock } = queueFor(t);
   queue.addAfter('a', 100);
   queue.addAfter('a', 50);
   queue.addAfter('a', 70);
@@ -133,11 +132,10 @@ t.test('the earliest delay of a key wins', async (t) => {
   clock.advance(50);
   t.equal(queue.length, 2);
   t.equal(clock.pending, 0);
-  await queue.shutDown();
 });
 
 t.test('shutting down waits for what runs', async (t) => {
-  const queue = createWorkQueue('test');
+  const { queue } = queueFor(t);
   let release: () => void = () => {};
   queue.run(() => new Promise<void>((resolve) => (release = resolve)), 1);
   queue.add('a');
@@ -184,8 +182,7 @@ t.test('every key added is handled after its last addition', async () => {
 });
 
 t.test('a key that the storage limit has refused rests, however often it is added', async (t) => {
-  const clock = new ManualClock();
-  const queue = createWorkQueue('test', { clock });
+  const { queue, clock } = queueFor(t);
   let attempts = 0;
   queue.run(async (key) => {
     attempts++;
@@ -241,9 +238,8 @@ t.test('a namespace that is being deleted causes no warning', async (t) => {
 });
 
 t.test('batched additions wait only while the thread is saturated', async (t) => {
-  const clock = new ManualClock();
   const background = { isSaturated: false, turn: async () => {} };
-  const queue = createWorkQueue('test', { clock, background });
+  const { queue, clock } = queueFor(t, { background });
   let runs = 0;
   queue.run(async () => void runs++, 1);
   queue.addBatched('a');
@@ -259,13 +255,12 @@ t.test('batched additions wait only while the thread is saturated', async (t) =>
   clock.advance(100);
   await turn();
   t.equal(runs, 2, 'later additions do not put it off');
-  await queue.shutDown();
 });
 
 t.test('a reconcile waits for its time slice, and covers what was added meanwhile', async (t) => {
   const slices: (() => void)[] = [];
   const background = { isSaturated: false, turn: () => new Promise<void>((resolve) => slices.push(resolve)) };
-  const queue = createWorkQueue('test', { background });
+  const { queue } = queueFor(t, { background });
   let runs = 0;
   queue.run(async () => void runs++, 1);
   queue.add('a');
@@ -275,5 +270,4 @@ t.test('a reconcile waits for its time slice, and covers what was added meanwhil
   slices[0]!();
   await turn();
   t.same([runs, slices.length], [1, 1]);
-  await queue.shutDown();
 });

@@ -30,6 +30,9 @@ const dropping =
   (drops: (probe: TcpProbe) => boolean): Network =>
   (probe) =>
     drops(probe) ? 'unanswered' : healthy(probe);
+const onlyPods = dropping(({ to }) => to !== podIp);
+const onlyMachine = dropping(({ to }) => to !== nodeIp);
+const onlyNeighbour = dropping(({ to }) => to !== neighbourIp);
 
 /** A judge of the node `b`, on a simulated clock and network. */
 class Simulation {
@@ -114,7 +117,7 @@ t.test('loss, delay, flaps and stalls lose no node, and delay no verdict on a de
 
 t.test('the verdict on each lasting fault', async (t) => {
   const faults: [string, PodPath[], Network, string][] = [
-    ['the pod path breaks', [ipv4], dropping(({ to }) => to !== nodeIp), 'suspected pod-network'],
+    ['the pod path breaks', [ipv4], onlyMachine, 'suspected pod-network'],
     [
       'a firewall passes only the kubelet port',
       [ipv4],
@@ -124,7 +127,7 @@ t.test('the verdict on each lasting fault', async (t) => {
     ["only a pod's closed port answers", [ipv4], dropping(({ to, port }) => to !== podIp || port !== 7), 'reachable'],
     ['only IPv6 breaks', [ipv4, ipv6], dropping(({ to }) => to.includes(':')), 'suspected pod-network'],
     ['a firewall closes port 9', [ipv4], dropping(({ port }) => port === 9), 'reachable'],
-    ['a firewall passes only pods', [ipv4], dropping(({ to }) => to !== podIp), 'reachable'],
+    ['a firewall passes only pods', [ipv4], onlyPods, 'reachable'],
     ["only the application's port is open", [], dropping(({ port }) => port !== podPort), 'reachable'],
     ['this process has no sockets left', [ipv4], () => 'unsent', 'reachable'],
   ];
@@ -140,13 +143,7 @@ t.test('the verdict on each lasting fault', async (t) => {
 t.test('the pods of a UDP Service are probed too', async (t) => {
   const simulation = afterHealthyStart();
   simulation.slices = [{ ...sliceWith(podIp), ports: [{ port: 53, protocol: 'UDP' }] }];
-  t.equal(
-    simulation.run(
-      20_000,
-      dropping(({ to }) => to !== podIp),
-    ),
-    'reachable',
-  );
+  t.equal(simulation.run(20_000, onlyPods), 'reachable');
 });
 
 t.test('a node behind a firewall is lost when it dies, and not for a short outage', async (t) => {
@@ -177,23 +174,16 @@ t.test('without a gateway, a node that is seldom probed shows as quickly that th
   simulation.doesGatewayAnswer = false;
   simulation.schedule.follow({}, new Set(['neighbour']), 10_000, 0);
   simulation.run(3000, healthy);
-  t.equal(
-    simulation.run(
-      10_250,
-      dropping(({ to }) => to !== neighbourIp),
-    ),
-    'lost machine',
-  );
+  t.equal(simulation.run(10_250, onlyNeighbour), 'lost machine');
 });
 
 t.test('a machine that is back speaks for itself only with signs of its pods', async (t) => {
-  const withoutPods = dropping(({ to }) => to !== nodeIp);
   const rebooted = afterHealthyStart();
   rebooted.run(7000, dead);
-  rebooted.run(5000, withoutPods);
+  rebooted.run(5000, onlyMachine);
   t.equal(rebooted.testimony, 'silent', 'a quick reboot');
   rebooted.conditions.push(declared);
-  t.equal(rebooted.run(90_000, withoutPods), 'lost pod-network');
+  t.equal(rebooted.run(90_000, onlyMachine), 'lost pod-network');
   t.equal(rebooted.testimony, 'unknown');
   rebooted.run(4000, healthy);
   t.equal(rebooted.testimony, 'answers');
@@ -209,7 +199,7 @@ t.test('a machine that is back speaks for itself only with signs of its pods', a
   const newlyFollowed = new Simulation([]);
   newlyFollowed.conditions.push(declared);
   newlyFollowed.slices[1].endpoints[0].conditions = { ready: false };
-  newlyFollowed.run(90_000, withoutPods);
+  newlyFollowed.run(90_000, onlyMachine);
   t.equal(
     newlyFollowed.testimony,
     'unknown',
@@ -245,13 +235,7 @@ t.test('a rebooted node is avoided until its endpoints accept connections, or fo
   ] as const) {
     const simulation = afterHealthyStart();
     simulation.run(15_000, dead);
-    t.equal(
-      simulation.run(
-        10_000,
-        dropping(({ to }) => to !== nodeIp),
-      ),
-      'suspected machine',
-    );
+    t.equal(simulation.run(10_000, onlyMachine), 'suspected machine');
     t.equal(simulation.run(10_000, withoutPods), 'suspected machine');
     t.equal(simulation.run(ms, network), 'reachable');
   }
