@@ -1,5 +1,5 @@
 import { Counter } from 'prom-client';
-import { type ApiError, isApiError } from '../apimachinery/api-error.ts';
+import { type ApiError, isApiError, unlessNotFound } from '../apimachinery/api-error.ts';
 import type { KubernetesObject } from '../apimachinery/resource.ts';
 import { formatMicroTime, formatTime } from '../apimachinery/time.ts';
 import type { Event, ObjectReference } from '../apimachinery/types/core-v1.ts';
@@ -277,14 +277,8 @@ class CorrelatingRecorder implements EventRecorder {
   /** Counts one more on the event already written, or writes it again when that one has expired. */
   async #repeat(event: Event, patch: Partial<Event>): Promise<Event> {
     const { namespace = '', name = '' } = event.metadata;
-    try {
-      return await this.#client.patch(events, { namespace, name }, patch, { type: 'strategic' });
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) {
-        throw error;
-      }
-      return this.#client.create(events, event);
-    }
+    const counted = await unlessNotFound(this.#client.patch(events, { namespace, name }, patch, { type: 'strategic' }));
+    return counted ?? this.#client.create(events, event);
   }
 }
 

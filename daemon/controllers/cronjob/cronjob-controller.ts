@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { refusalDetails } from '../../apimachinery/balsa/own-refusals.ts';
 import { parseSchedule, ScheduleError } from '../../apimachinery/cron/parse-schedule.ts';
 import type { Schedule } from '../../apimachinery/cron/schedule.ts';
@@ -138,13 +138,8 @@ class CronJobController {
 
   async #isGone(reference: ObjectReference): Promise<boolean> {
     const { namespace, name = '' } = reference;
-    try {
-      const job = await this.#context.client.get(jobs, { ...(namespace === undefined ? {} : { namespace }), name });
-      return job.metadata.uid !== reference.uid;
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return true;
-      throw error;
-    }
+    const job = await unlessNotFound(this.#context.client.get(jobs, { namespace, name }));
+    return job === undefined || job.metadata.uid !== reference.uid;
   }
 
   async #deleteJob(cronJob: CronJob, { name = '', uid = '' }: ObjectReference): Promise<void> {

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isHeld, successorAnnotation, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -279,16 +279,10 @@ class DeploymentController {
     candidates.sort((a, b) => Number(revisionOf(a) - revisionOf(b)) || compareCreation(a, b));
     for (const set of candidates.slice(0, surplus)) {
       if (!isEmpty(set)) continue;
-      try {
-        // The cache may be behind a rollback that has scaled this set up again.
-        const { uid = '', resourceVersion = '' } = set.metadata;
-        await this.#context.client.delete(replicasets, objectKey(set), {
-          propagationPolicy: 'Background',
-          preconditions: { uid, resourceVersion },
-        });
-      } catch (error) {
-        if (!isApiError(error, 'NotFound')) throw error;
-      }
+      // The cache may be behind a rollback that has scaled this set up again.
+      const { uid = '', resourceVersion = '' } = set.metadata;
+      const options = { propagationPolicy: 'Background', preconditions: { uid, resourceVersion } } as const;
+      await unlessNotFound(this.#context.client.delete(replicasets, objectKey(set), options));
     }
   }
 

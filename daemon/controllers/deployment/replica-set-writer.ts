@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Deployment, ReplicaSet } from '../../apimachinery/types/apps-v1.ts';
 import { replicasets } from '../../apimachinery/types/resources.ts';
@@ -34,11 +34,8 @@ export class ReplicaSetWriter {
     for (const sent of this.#sent.get(deploymentKey) ?? []) {
       const cachedGeneration = (): number => generationOf(this.#sets.lister.get(keyOf(sent)));
       if (cachedGeneration() > generationOf(sent)) continue;
-      try {
-        if (generationOf(await this.#client.get(replicasets, objectKey(sent))) > cachedGeneration()) return true;
-      } catch (error) {
-        if (!isApiError(error, 'NotFound')) throw error;
-      }
+      const fresh = await unlessNotFound(this.#client.get(replicasets, objectKey(sent)));
+      if (fresh !== undefined && generationOf(fresh) > cachedGeneration()) return true;
     }
     this.#sent.delete(deploymentKey);
     return false;

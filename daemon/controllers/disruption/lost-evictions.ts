@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { parseTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -60,12 +60,7 @@ export class LostEvictions {
 
   /** Reads the pod, because the cache may lack its deletion. */
   async #isSpared(pod: Pod): Promise<boolean> {
-    try {
-      const { metadata } = await this.#context.client.get(pods, objectKey(pod));
-      return metadata.uid === pod.metadata.uid && metadata.deletionTimestamp === undefined;
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return false;
-      throw error;
-    }
+    const fresh = await unlessNotFound(this.#context.client.get(pods, objectKey(pod)));
+    return fresh !== undefined && fresh.metadata.uid === pod.metadata.uid && !fresh.metadata.deletionTimestamp;
   }
 }

@@ -1,4 +1,4 @@
-import { isApiError, isTooLate } from '../../apimachinery/api-error.ts';
+import { isApiError, isTooLate, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf, splitKey } from '../../apimachinery/object-key.ts';
 import type { Endpoints, Service } from '../../apimachinery/types/core-v1.ts';
@@ -93,16 +93,12 @@ export function startEndpointsController(context: ControllerContext, workers: nu
   async function removeLeftover(key: string): Promise<void> {
     const leftover = informer.lister.get(key);
     if (leftover === undefined || leftover.metadata.annotations?.[leaderAnnotation] !== undefined) return;
-    try {
-      // Asked for once more: the cache of services may be behind that of endpoints.
-      await context.client.get(services, splitKey(key));
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-      const preconditions = { uid: leftover.metadata.uid };
-      await context.client.delete(endpoints, splitKey(key), { preconditions }).catch((failure: unknown) => {
-        if (!isTooLate(failure)) throw failure;
-      });
-    }
+    // Asked for once more: the cache of services may be behind that of endpoints.
+    if ((await unlessNotFound(context.client.get(services, splitKey(key)))) !== undefined) return;
+    const preconditions = { uid: leftover.metadata.uid };
+    await context.client.delete(endpoints, splitKey(key), { preconditions }).catch((failure: unknown) => {
+      if (!isTooLate(failure)) throw failure;
+    });
   }
 }
 

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../../apimachinery/resource.ts';
 import type { Namespace } from '../../apimachinery/types/core-v1.ts';
 import { namespaces } from '../../apimachinery/types/resources.ts';
@@ -88,15 +88,8 @@ async function deleteResource(
   if (latest.metadata.uid !== uid) throw new Error('another namespace has this name now');
   if (!(await deleteCollection(client, resource, namespace))) {
     for (const object of before) {
-      try {
-        await client.delete(
-          resource,
-          { namespace, name: object.metadata?.name ?? '' },
-          { propagationPolicy: 'Background' },
-        );
-      } catch (error) {
-        if (!isApiError(error, 'NotFound')) throw error;
-      }
+      const key = { namespace, name: object.metadata?.name ?? '' };
+      await unlessNotFound(client.delete(resource, key, { propagationPolicy: 'Background' }));
     }
   }
   return canList ? listMetadata(client, resource, namespace) : [];

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
 import { nodes } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -29,11 +29,7 @@ export function startTtlController(context: ControllerContext, workers: number):
     const { seconds } = ttlByClusterSize[level]!;
     if (node.metadata.annotations?.[ttlAnnotation] === String(seconds)) return;
     const patch = { metadata: { annotations: { [ttlAnnotation]: String(seconds) } } };
-    try {
-      await context.client.patch(nodes, { name }, patch, { type: 'strategic' });
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-    }
+    await unlessNotFound(context.client.patch(nodes, { name }, patch, { type: 'strategic' }));
   });
   const enqueue = (node: Node): void => queue.add(node.metadata.name ?? '');
   const informer = context.watch(nodes, { onAdd: enqueue, onUpdate: enqueue });

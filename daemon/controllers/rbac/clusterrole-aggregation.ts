@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import type { ClusterRole, PolicyRule } from '../../apimachinery/types/rbac-v1.ts';
@@ -12,11 +12,7 @@ export function startClusterRoleAggregation(context: ControllerContext, workers:
     if (role?.aggregationRule === undefined) return;
     const rules = aggregatedRules(role, informer.lister.list());
     if (stableStringify(rules) === stableStringify(role.rules ?? [])) return;
-    try {
-      await context.client.update(clusterroles, { ...role, rules });
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-    }
+    await unlessNotFound(context.client.update(clusterroles, { ...role, rules }));
   });
   // Any role may be selected by any other: all that aggregate are looked at, and few do.
   const changed = (): void => {

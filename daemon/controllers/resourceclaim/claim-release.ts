@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import { claimFinalizer } from '../../apimachinery/resource-claims.ts';
@@ -27,13 +27,8 @@ async function stillUses(
   const cached = podLister.get(joinKey(namespace, name));
   if (cached?.metadata.uid === uid) return !isDone(cached);
   // The cache may be behind the claim.
-  try {
-    const pod = await client.get(pods, { namespace, name });
-    return pod.metadata.uid === uid && !isDone(pod);
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return false;
-    throw error;
-  }
+  const pod = await unlessNotFound(client.get(pods, { namespace, name }));
+  return pod !== undefined && pod.metadata.uid === uid && !isDone(pod);
 }
 
 async function release(client: ApiClient, cached: ResourceClaim, podLister: Lister<Pod>): Promise<void> {
@@ -78,9 +73,5 @@ export async function releaseClaim(
   claim: ResourceClaim,
   podLister: Lister<Pod>,
 ): Promise<void> {
-  try {
-    await release(client, claim, podLister);
-  } catch (error) {
-    if (!isApiError(error, 'NotFound')) throw error;
-  }
+  await unlessNotFound(release(client, claim, podLister));
 }

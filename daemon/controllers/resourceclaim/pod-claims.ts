@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import {
   awaitsClaim,
@@ -50,13 +50,9 @@ async function createClaim(
 
 /** Asks the API whether an earlier attempt made the claim. Another attempt would need the template, and unused quota. */
 async function hasClaim({ client }: ControllerContext, pod: Pod, entry: PodResourceClaim): Promise<boolean> {
-  try {
-    const claim = await client.get(resourceclaims, { ...objectKey(pod), name: generatedName(pod, entry) });
-    return ownerProblem(pod, entry, claim) === undefined;
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return false;
-    throw error;
-  }
+  const key = { ...objectKey(pod), name: generatedName(pod, entry) };
+  const claim = await unlessNotFound(client.get(resourceclaims, key));
+  return claim !== undefined && ownerProblem(pod, entry, claim) === undefined;
 }
 
 /** Whether the entry's claim is yet to be made from its template, or has been deleted. */
@@ -103,11 +99,7 @@ export async function createClaims(
 async function recordClaim({ client }: ControllerContext, pod: Pod, status: PodResourceClaimStatus): Promise<void> {
   if (claimNameOf(pod, { name: status.name }) === status.resourceClaimName) return;
   const patch = { metadata: { uid: pod.metadata.uid }, status: { resourceClaimStatuses: [status] } };
-  try {
-    await client.patch(pods, objectKey(pod), patch, { type: 'strategic', subresource: 'status' });
-  } catch (error) {
-    if (!isApiError(error, 'NotFound')) throw error;
-  }
+  await unlessNotFound(client.patch(pods, objectKey(pod), patch, { type: 'strategic', subresource: 'status' }));
 }
 
 /** A pod that was created with `spec.nodeName` bypasses the scheduler. This lets it use claims that are already allocated. */

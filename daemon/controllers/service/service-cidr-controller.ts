@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { findCondition, withCondition } from '../../apimachinery/conditions.ts';
 import type { IPAddress, ServiceCIDR } from '../../apimachinery/types/networking-v1.ts';
 import { ipaddresses, servicecidrs } from '../../apimachinery/types/resources.ts';
@@ -47,11 +47,7 @@ export function startServiceCidrController(context: ControllerContext, workers: 
   const queue = context.reconciler('servicecidrs', workers, async (name) => {
     const cidr = cidrs.lister.get(name);
     if (cidr === undefined) return;
-    try {
-      await (isTerminating(cidr) ? letGo(cidr) : welcome(cidr));
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-    }
+    await unlessNotFound(isTerminating(cidr) ? letGo(cidr) : welcome(cidr));
   });
   // A range more or less may let another go, or hold it.
   const all = (): void => {

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { StatefulSet } from '../../apimachinery/types/apps-v1.ts';
@@ -67,11 +67,8 @@ export class StatefulPodControl {
   async #freshClaims(set: StatefulSet, pod: Pod): Promise<PersistentVolumeClaim[]> {
     const claims: PersistentVolumeClaim[] = [];
     for (const wanted of claimsOf(set, pod)) {
-      try {
-        claims.push(await this.#context.client.get(persistentvolumeclaims, objectKey(wanted)));
-      } catch (error) {
-        if (!isApiError(error, 'NotFound')) throw error;
-      }
+      const claim = await unlessNotFound(this.#context.client.get(persistentvolumeclaims, objectKey(wanted)));
+      if (claim !== undefined) claims.push(claim);
     }
     return claims;
   }

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { isControlledBy } from '../../apimachinery/owner-reference.ts';
 import type { ControllerRevision, StatefulSet, StatefulSetStatus } from '../../apimachinery/types/apps-v1.ts';
@@ -170,13 +170,10 @@ class StatefulSetController {
     const result = new Set(members);
     for (const pod of unseen) {
       result.delete(pod);
-      try {
-        const fresh = await this.#context.client.get(pods, objectKey(pod));
-        if (isControlledBy(fresh, set)) result.add(fresh);
-        if (fresh.metadata.resourceVersion === pod.metadata.resourceVersion) this.#deleted.delete(keyOf(pod));
-      } catch (error) {
-        if (!isApiError(error, 'NotFound')) throw error;
-      }
+      const fresh = await unlessNotFound(this.#context.client.get(pods, objectKey(pod)));
+      if (fresh === undefined) continue;
+      if (isControlledBy(fresh, set)) result.add(fresh);
+      if (fresh.metadata.resourceVersion === pod.metadata.resourceVersion) this.#deleted.delete(keyOf(pod));
     }
     return [...result];
   }

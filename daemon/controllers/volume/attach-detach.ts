@@ -1,4 +1,4 @@
-import { isApiError, isTooLate } from '../../apimachinery/api-error.ts';
+import { isApiError, isTooLate, unlessNotFound } from '../../apimachinery/api-error.ts';
 import {
   attachedVolumeName,
   claimNameOf,
@@ -276,16 +276,12 @@ class AttachDetach {
 
   async #detach(attachment: VolumeAttachment, nodeName: string): Promise<void> {
     const { name = '', uid = '' } = attachment.metadata;
-    try {
-      // The node may have begun to use it before it learned that it is to go.
-      const node = await this.#context.client.get(nodes, { name: nodeName });
-      if (this.#isInUse(attachment, node) && !this.#isForced(attachment, node))
-        return this.#queue.addAfter(nodeName, recheckMs);
-      // The cached node lacked an earlier report, so the volume has not been withdrawn yet.
-      if (node.status?.volumesAttached?.some((one) => one.name === this.#nameOf(attachment, node))) return;
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-    }
+    // The node may have begun to use it before it learned that it is to go.
+    const node = await unlessNotFound(this.#context.client.get(nodes, { name: nodeName }));
+    if (node !== undefined && this.#isInUse(attachment, node) && !this.#isForced(attachment, node))
+      return this.#queue.addAfter(nodeName, recheckMs);
+    // The cached node lacked an earlier report, so the volume has not been withdrawn yet.
+    if (node?.status?.volumesAttached?.some((one) => one.name === this.#nameOf(attachment, node))) return;
     try {
       await this.#context.client.delete(volumeattachments, { name }, { preconditions: { uid } });
     } catch (error) {

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { defaultClassName, defaultStorageClassAnnotations } from '../../apimachinery/default-class.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -266,13 +266,8 @@ class PersistentVolumeBinder {
     return claim;
   }
 
-  async #read<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey): Promise<T | undefined> {
-    try {
-      return await this.#context.client.get(resource, key);
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
+  #read<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey): Promise<T | undefined> {
+    return unlessNotFound(this.#context.client.get(resource, key));
   }
 
   /** The volume's claim was not deleted in this cluster, so the volume waits for a claim of that name. */

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { claimNameOf, ownershipProblem } from '../../apimachinery/attached-volume.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -99,11 +99,8 @@ async function protect<T extends KubernetesObject>(
   const hold = !isTerminating(object);
   if (isHeld === hold || (!hold && (await inUse()))) return;
   const next = hold ? [...finalizers, finalizer] : finalizers.filter((entry) => entry !== finalizer);
-  try {
-    await context.client.update(resource, { ...object, metadata: { ...object.metadata, finalizers: next } });
-  } catch (error) {
-    if (!isApiError(error, 'NotFound')) throw error;
-  }
+  const metadata = { ...object.metadata, finalizers: next };
+  await unlessNotFound(context.client.update(resource, { ...object, metadata }));
 }
 
 /** The claims that a pod's volumes are, as `namespace/name`. */

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { isApiError, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { computeHash, stableStringify } from '../../apimachinery/hash.ts';
 import { controllerOf, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -77,12 +77,7 @@ export class RevisionHistory {
     name: string,
   ): Promise<ControllerRevision | undefined> {
     const cached = revisions.find((revision) => revision.metadata.name === name);
-    try {
-      return cached ?? (await this.#context.client.get(controllerrevisions, { ...objectKey(owner), name }));
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
+    return cached ?? unlessNotFound(this.#context.client.get(controllerrevisions, { ...objectKey(owner), name }));
   }
 
   /** Oldest first; orphans that the owner selects are adopted. */
@@ -155,15 +150,10 @@ export class RevisionHistory {
     const idle = revisions.filter((revision) => !inUse.has(revision.metadata.name ?? ''));
     const surplus = idle.length + counted - (owner.spec.revisionHistoryLimit ?? 10);
     for (const revision of idle.slice(0, Math.max(0, surplus))) {
-      try {
-        // The cache may be behind a rollback to this revision.
-        const { uid = '', resourceVersion = '' } = revision.metadata;
-        await this.#context.client.delete(controllerrevisions, objectKey(revision), {
-          preconditions: { uid, resourceVersion },
-        });
-      } catch (error) {
-        if (!isApiError(error, 'NotFound')) throw error;
-      }
+      // The cache may be behind a rollback to this revision.
+      const { uid = '', resourceVersion = '' } = revision.metadata;
+      const preconditions = { uid, resourceVersion };
+      await unlessNotFound(this.#context.client.delete(controllerrevisions, objectKey(revision), { preconditions }));
     }
   }
 }
