@@ -99,23 +99,20 @@ async function contract(t: Test, client: ApiClient): Promise<void> {
     const { metadata } = await client.list(configmaps, { namespace });
     const abort = new AbortController();
     const seen: string[] = [];
-    let enough = (): void => {};
+    const deleted = Promise.withResolvers<void>();
     const watching = (async () => {
       const options = { namespace, resourceVersion: metadata.resourceVersion ?? '', signal: abort.signal };
       for await (const { type, object } of client.watch(configmaps, options)) {
         seen.push(`${type} ${(object as ConfigMap).metadata?.name}`);
         if (type === 'DELETED') {
-          enough();
+          deleted.resolve();
         }
       }
     })();
-    const deleted = new Promise<void>((resolve) => {
-      enough = resolve;
-    });
     await client.create(configmaps, map('w', { data: { text: 'ü\n' } }));
     await client.patch(configmaps, { namespace, name: 'w' }, { data: { k: '1' } }, { type: 'merge' });
     await client.delete(configmaps, { namespace, name: 'w' });
-    await deleted;
+    await deleted.promise;
     abort.abort();
     await watching;
     t.same(seen, ['ADDED w', 'MODIFIED w', 'DELETED w']);

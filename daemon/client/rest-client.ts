@@ -53,7 +53,7 @@ export abstract class RestClient implements ApiClient {
   protected abstract send(request: RestRequest): Promise<RestResponse>;
 
   get<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey, options: GetOptions = {}): Promise<T> {
-    const path = resourcePath(resource, { ...key, ...pick(options.subresource) });
+    const path = resourcePath(resource, { ...key, subresource: options.subresource });
     return this.#json(
       'GET',
       `${path}${queryString({ ...options.parameters, resourceVersion: options.resourceVersion })}`,
@@ -86,7 +86,7 @@ export abstract class RestClient implements ApiClient {
     const { signal } = options;
     return this.send({
       method: 'GET',
-      path: `${collectionPath(resource, options)}${query}`,
+      path: `${resourcePath(resource, { namespace: options.namespace })}${query}`,
       ...(isWatch && { isWatch }),
       ...(accept !== undefined && { accept }),
       ...(signal !== undefined && { signal }),
@@ -94,13 +94,13 @@ export abstract class RestClient implements ApiClient {
   }
 
   create<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions = {}): Promise<T> {
-    const path = resourcePath(resource, { ...namespaceOf(object) });
+    const path = resourcePath(resource, { namespace: object.metadata?.namespace });
     return this.#json('POST', `${path}${queryString(writing(options))}`, object);
   }
 
   update<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions = {}): Promise<T> {
-    const name = object.metadata?.name ?? '';
-    const path = resourcePath(resource, { ...namespaceOf(object), name, ...pick(options.subresource) });
+    const { namespace, name = '' } = object.metadata ?? {};
+    const path = resourcePath(resource, { namespace, name, subresource: options.subresource });
     return this.#json('PUT', `${path}${queryString(writing(options))}`, object);
   }
 
@@ -110,7 +110,7 @@ export abstract class RestClient implements ApiClient {
     patch: unknown,
     options: PatchOptions,
   ): Promise<T> {
-    const path = resourcePath(resource, { ...key, ...pick(options.subresource) });
+    const path = resourcePath(resource, { ...key, subresource: options.subresource });
     const query = queryString({ ...writing(options), force: options.force });
     const contentType = contentTypes[options.type];
     if (!options.ignoresResult) return this.#json('PATCH', `${path}${query}`, patch, contentType);
@@ -133,7 +133,8 @@ export abstract class RestClient implements ApiClient {
     list: ListOptions,
     options: DeleteOptions = {},
   ): Promise<void> {
-    await this.#json('DELETE', `${collectionPath(resource, list)}${queryString(selection(list))}`, deleteBody(options));
+    const path = resourcePath(resource, { namespace: list.namespace });
+    await this.#json('DELETE', `${path}${queryString(selection(list))}`, deleteBody(options));
   }
 
   createSubresource<In, Out>(
@@ -151,7 +152,7 @@ export abstract class RestClient implements ApiClient {
   }
 
   review<T extends KubernetesObject>(resource: Resource<T>, object: T): Promise<T> {
-    return this.#json('POST', resourcePath(resource, namespaceOf(object)), object);
+    return this.#json('POST', resourcePath(resource, { namespace: object.metadata?.namespace }), object);
   }
 
   async #json<T>(method: string, path: string, body?: unknown, contentType = 'application/json'): Promise<T> {
@@ -182,19 +183,6 @@ export async function* untilCut<T>(response: RestResponse, items: AsyncIterable<
   } finally {
     response.stream.close();
   }
-}
-
-function pick(subresource: string | undefined): { subresource?: string } {
-  return subresource === undefined ? {} : { subresource };
-}
-
-function namespaceOf(object: KubernetesObject): { namespace?: string } {
-  const namespace = object.metadata?.namespace;
-  return namespace === undefined ? {} : { namespace };
-}
-
-function collectionPath(resource: Resource, { namespace }: ListOptions): string {
-  return resourcePath(resource, namespace === undefined ? {} : { namespace });
 }
 
 function selection(options: ListOptions): Record<string, string | number | undefined> {

@@ -19,6 +19,7 @@ import { keyOf } from '../apimachinery/object-key.ts';
 import { apiVersionOf, type KubernetesObject, type Resource } from '../apimachinery/resource.ts';
 import { isUnreadableError } from '../apimachinery/unreadable-error.ts';
 import type { BackoffLimits } from '../lib/backoff.ts';
+import { unlessAborted } from '../lib/bounded-wait.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import { failureOf } from '../lib/components/component.ts';
 import { LastingFailure } from '../lib/components/health-checks.ts';
@@ -307,13 +308,8 @@ class InformerSet implements SharedInformers {
       options.labelSelector ?? '',
       options.fieldSelector ?? '',
     ].join('\n');
-    const known = this.#informers.get(key);
-    if (known !== undefined) {
-      return known as unknown as Informer<T>;
-    }
-    const informer = new ResourceInformer(this.#client, resource, options, this.#logger, this.#settings);
-    this.#informers.set(key, informer);
-    return informer;
+    const create = (): Startable => new ResourceInformer(this.#client, resource, options, this.#logger, this.#settings);
+    return this.#informers.getOrInsertComputed(key, create) as ResourceInformer<T>;
   }
 
   async start(): Promise<void> {
@@ -326,14 +322,8 @@ class InformerSet implements SharedInformers {
     }
     const { signal } = this.#settings;
     signal?.throwIfAborted();
-    await new Promise<void>((resolve, reject) => {
-      const abort = (): void => reject(signal?.reason);
-      signal?.addEventListener('abort', abort, { once: true });
-      void Promise.all(informers.map((informer) => informer.synced)).then(() => {
-        signal?.removeEventListener('abort', abort);
-        resolve();
-      });
-    });
+    const synced = Promise.all(informers.map((informer) => informer.synced));
+    await (signal === undefined ? synced : unlessAborted(synced, signal));
   }
 
   async stop(): Promise<void> {

@@ -20,11 +20,8 @@ export function shareWatches(
   ): SharedWatch<T> | undefined {
     const reader = readers.get(resource);
     if (reader === undefined || options.namespace || options.fieldSelector) return undefined;
-    const shared = running.get(resource) ?? {
-      informers: createSharedInformers(reader, logger),
-      users: 0,
-    };
-    running.set(resource, shared);
+    const create = () => ({ informers: createSharedInformers(reader, logger), users: 0 });
+    const shared = running.getOrInsertComputed(resource, create);
     shared.users++;
     const informer: Informer<T> = shared.informers.informer(resource);
     return {

@@ -1,4 +1,5 @@
 import { type ApiError, apiError } from '../../apimachinery/api-error.ts';
+import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { parseFieldSelector } from '../../apimachinery/field-selector.ts';
 import { parseLabelSelector } from '../../apimachinery/label-selector.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -54,8 +55,7 @@ export function eventOf(change: Change, matches: Matcher): WatchEvent<Kubernetes
 }
 
 export function graceOf(pod: Pod, requested: number | undefined): number {
-  const terminal = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
-  if (!pod.spec.nodeName || terminal) {
+  if (!pod.spec.nodeName || isPodTerminal(pod)) {
     return 0;
   }
   return requested ?? pod.spec.terminationGracePeriodSeconds ?? 30;
