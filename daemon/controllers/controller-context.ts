@@ -1,7 +1,7 @@
 import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { EventDetails } from '../client/event-recorder.ts';
+import type { EventDetails, EventType } from '../client/event-recorder.ts';
 import type { Informer, InformerHandler, InformerOptions } from '../client/informer.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -48,8 +48,6 @@ export interface ControllerSettings {
   /** Group versions of aggregated APIs that cannot be asked now: `resources` may lack theirs. */
   readonly unavailableApis: () => readonly string[];
 }
-
-export type EventType = 'Normal' | 'Warning';
 
 /** A controller's dependencies: its own identity, shared caches, queues that stop with it, and the clock. */
 export interface ControllerContext {

@@ -5,24 +5,19 @@ import type { QueueBackground } from '../client/work-queue.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { SuspectedNodes } from '../node-loss/rules/suspected-nodes.ts';
-import type { KeyPair } from '../transport/tls/certificate.ts';
 import type { ControllerRow, ControllerSettings } from './controller-context.ts';
 import { controllerRows } from './controller-table.ts';
 import { defaultEvictionLimits, type EvictionLimits } from './node/zone-disruption.ts';
 import { RunningController } from './running-controller.ts';
 import { builtInResources } from './served-resources.ts';
 
-export interface ControllersOptions {
+export interface ControllersOptions
+  extends Pick<ControllerSettings, 'rootCa' | 'signingCa' | 'signToken' | 'withoutLocalPath' | 'k3sNames'> {
   /** A client that acts as `system:serviceaccount:kube-system:<controller>`. */
   readonly clientFor: (controller: string) => ApiClient;
   /** Shared by all controllers; started here, stopped by whoever made them. */
   readonly informers: SharedInformers;
   readonly logger: Logger;
-  /** PEM bundle published as `kube-root-ca.crt` in every namespace. */
-  readonly rootCa: string;
-  /** The CA, key included, that signs certificate requests; absent: they stay unsigned. */
-  readonly signingCa?: KeyPair;
-  readonly signToken?: ControllerSettings['signToken'];
   /** Pod network: one CIDR, or one of each IP family separated by a comma. */
   readonly clusterPodCidr: string;
   /** Prefix length of a node's share of an IPv4 pod network; 24 unless told. */
@@ -42,8 +37,6 @@ export interface ControllersOptions {
   /** The API's storage limit. Default: none. */
   readonly maxStoredBytes?: number;
   readonly localPathDirectory?: string;
-  readonly withoutLocalPath?: boolean;
-  readonly k3sNames?: boolean;
   /** Returns the served resources, including custom resources. Default: the built-in ones. */
   readonly resources?: () => readonly Resource[];
   readonly unavailableApis?: ControllerSettings['unavailableApis'];

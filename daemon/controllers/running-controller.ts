@@ -2,13 +2,18 @@ import type { KubernetesObject, Resource } from '../apimachinery/resource.ts';
 import { apiVersionOf } from '../apimachinery/resource.ts';
 import type { ObjectReference } from '../apimachinery/types/core-v1.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { createEventRecorder, type EventDetails, type EventRecorder } from '../client/event-recorder.ts';
+import {
+  createEventRecorder,
+  type EventDetails,
+  type EventRecorder,
+  type EventType,
+} from '../client/event-recorder.ts';
 import type { Informer, InformerHandler, InformerOptions, SharedInformers } from '../client/informer.ts';
 import { createWorkQueue, type QueueBackground, type WorkQueue } from '../client/work-queue.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { BrakedError, brakedClient } from './brakes/braked-client.ts';
-import type { ControllerContext, ControllerSettings, EventType } from './controller-context.ts';
+import type { ControllerContext, ControllerSettings } from './controller-context.ts';
 
 export interface RunningControllerOptions {
   readonly name: string;

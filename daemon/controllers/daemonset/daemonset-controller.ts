@@ -1,4 +1,3 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
 import { isHeld } from '../../apimachinery/balsa/successors.ts';
 import { isPodActive, isPodAvailable, isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { stableStringify } from '../../apimachinery/hash.ts';
@@ -15,11 +14,10 @@ import { needsOneWriter } from '../../node-loss/rules/run-twice.ts';
 import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { nextAvailableInMs } from '../workload/availability.ts';
-import { claimObjects } from '../workload/claim.ts';
+import { claimSelected } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';
 import { PodControl } from '../workload/pod-control.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
-import { claimCandidates } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import {
   annotateWriter,
@@ -126,13 +124,8 @@ class DaemonSetController {
       this.#writeStatus(set, { ...emptyStatus, ...set.status, collisionCount }),
     );
     const hash = this.#history.hashOf(current);
-    const members = await claimObjects(claimCandidates(this.#pods, set, specSelector(set)), {
-      client: this.#context.client,
-      resource: pods,
-      owner: set,
-      ownerResource: daemonsets,
-      matches: (pod) => specSelector(set).matches(pod.metadata.labels),
-    });
+    const { client } = this.#context;
+    const members = await claimSelected(this.#pods, { client, resource: pods, owner: set, ownerResource: daemonsets });
     const input = {
       set,
       hash,
@@ -204,8 +197,7 @@ class DaemonSetController {
   }
 
   #backsOff(key: string, pod: Pod): boolean {
-    const failures: FailuresByNode = this.#failures.get(key) ?? new Map();
-    this.#failures.set(key, failures);
+    const failures: FailuresByNode = this.#failures.getOrInsert(key, new Map());
     const now = this.#context.clock.elapsed();
     const known = failures.get(pod.spec.nodeName);
     if (known !== undefined && now < known.until) {
@@ -238,17 +230,8 @@ class DaemonSetController {
         if (!isNamespaceTerminating(error)) throw error;
       }
     });
-    const outcomes = await Promise.allSettled(
-      podsToDelete.map(async (pod) => {
-        try {
-          await this.#control.delete(set, pod);
-        } catch (error) {
-          this.#expectations.deletionObserved(key, keyOf(pod));
-          if (!isApiError(error, 'NotFound')) throw error;
-        }
-      }),
-    );
-    return error ?? outcomes.find((outcome) => outcome.status === 'rejected')?.reason;
+    const failure = await this.#control.deleteExpected(set, podsToDelete, this.#expectations);
+    return error ?? failure;
   }
 
   async #writeStatus(set: DaemonSet, status: DaemonSetStatus): Promise<void> {

@@ -13,9 +13,9 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import { whyNoSurge } from '../../node-loss/rules/run-twice.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
-import { claimObjects } from '../workload/claim.ts';
+import { claimSelected } from '../workload/claim.ts';
 import { refersTo } from '../workload/owner-reference.ts';
-import { claimCandidates, controlledBy, indexByController } from '../workload/pod-index.ts';
+import { controlledBy, indexByController } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { oneWriterOptOut, oneWriterReason } from '../workload/predecessors.ts';
 import { sameStatus } from '../workload/status-equal.ts';
@@ -131,12 +131,12 @@ class DeploymentController {
     if (cached === undefined) return;
     if (specSelector(cached).isEverything) return this.#refuseEmptySelector(cached);
 
-    const sets = await claimObjects(claimCandidates(this.#sets, cached, specSelector(cached)), {
-      client: this.#context.client,
+    const { client } = this.#context;
+    const sets = await claimSelected(this.#sets, {
+      client,
       resource: replicasets,
       owner: cached,
       ownerResource: deployments,
-      matches: (set) => specSelector(cached).matches(set.metadata.labels),
     });
     if (isTerminating(cached)) {
       const rollout = await syncReplicaSets(this.#context, cached, sets);

@@ -33,15 +33,9 @@ export function countedStatus(
 ): DeploymentStatus {
   const availableReplicas = sumStatus(all, 'availableReplicas');
   const enough = availableReplicas >= desiredReplicas(deployment) - maxUnavailable(deployment);
-  const condition = enough
-    ? newCondition(available, 'True', reasons.minimumAvailable, 'Deployment has minimum availability.', now)
-    : newCondition(
-        available,
-        'False',
-        reasons.minimumUnavailable,
-        'Deployment does not have minimum availability.',
-        now,
-      );
+  const message = `Deployment ${enough ? 'has' : 'does not have'} minimum availability.`;
+  const reason = enough ? reasons.minimumAvailable : reasons.minimumUnavailable;
+  const condition = newCondition(available, enough ? 'True' : 'False', reason, message, now);
   return omitZero<DeploymentStatus>(
     {
       ...(deployment.metadata.generation === undefined ? {} : { observedGeneration: deployment.metadata.generation }),

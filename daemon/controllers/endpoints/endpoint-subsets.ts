@@ -7,6 +7,7 @@ import {
   endpointHostname,
   findTargetPort,
   podIpsOf,
+  targetRefOf,
 } from '../endpointslice/pod-endpoint.ts';
 
 /** The most addresses an Endpoints object holds; the rest is cut off and the object says so. */
@@ -86,18 +87,12 @@ function addressOf(pod: Pod, service: Service): EndpointAddress | undefined {
   const wantIPv6 = addressTypesOf(service)[0] === 'IPv6';
   const ip = podIpsOf(pod).find((candidate) => isIPv6(candidate) === wantIPv6);
   if (ip === undefined) return undefined;
-  const { namespace, name, uid } = pod.metadata;
   const hostname = endpointHostname(pod, service);
   return {
     ip,
     ...(hostname === undefined ? {} : { hostname }),
     ...(pod.spec?.nodeName === undefined ? {} : { nodeName: pod.spec.nodeName }),
-    targetRef: {
-      kind: 'Pod',
-      ...(namespace === undefined ? {} : { namespace }),
-      ...(name === undefined ? {} : { name }),
-      ...(uid === undefined ? {} : { uid }),
-    },
+    targetRef: targetRefOf(pod),
   };
 }
 

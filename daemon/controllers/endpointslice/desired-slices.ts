@@ -43,9 +43,7 @@ export function groupByPorts(
   for (const { ports, endpoint } of members) {
     // Nearly always all have the same ports, and comparing costs less than a key.
     if (group === undefined || !equalJson(group.ports, ports)) {
-      const key = portsKey(ports);
-      group = groups.get(key) ?? { ports, endpoints: [] };
-      groups.set(key, group);
+      group = groups.getOrInsert(portsKey(ports), { ports, endpoints: [] });
     }
     group.endpoints.push(endpoint);
   }
@@ -67,11 +65,7 @@ export function planSlices(
   const create: SliceContent[] = [];
   const update: EndpointSlice[] = [];
   const remove: EndpointSlice[] = [];
-  const byPorts = new Map<string, EndpointSlice[]>();
-  for (const slice of existing) {
-    const key = portsKey(slice.ports);
-    byPorts.getOrInsert(key, []).push(slice);
-  }
+  const byPorts = Map.groupBy(existing, (slice) => portsKey(slice.ports));
 
   for (const group of groups) {
     const key = portsKey(group.ports);

@@ -74,6 +74,15 @@ export function endpointHostname(pod: Pod, service: Service): string | undefined
   return named && pod.metadata.namespace === service.metadata.namespace ? hostname : undefined;
 }
 
+export function targetRefOf({ metadata: { namespace, name, uid } }: Pod): NonNullable<Endpoint['targetRef']> {
+  return {
+    kind: 'Pod',
+    ...(namespace === undefined ? {} : { namespace }),
+    ...(name === undefined ? {} : { name }),
+    ...(uid === undefined ? {} : { uid }),
+  };
+}
+
 export function podEndpoint(
   pod: Pod,
   node: Node | undefined,
@@ -85,7 +94,6 @@ export function podEndpoint(
   const serving = isPodReady(pod);
   const terminating = isTerminating(pod);
   const ready = service.spec?.publishNotReadyAddresses === true || (serving && !terminating);
-  const { namespace, name, uid } = pod.metadata;
   const nodeName = pod.spec?.nodeName ?? '';
   const zone = node?.metadata.labels?.[zoneLabel] ?? '';
   const hostname = endpointHostname(pod, service);
@@ -94,12 +102,7 @@ export function podEndpoint(
     conditions: { ready, serving, terminating },
     ...(hostname === undefined ? {} : { hostname }),
     ...(nodeName === '' ? {} : { nodeName }),
-    targetRef: {
-      kind: 'Pod',
-      ...(namespace === undefined ? {} : { namespace }),
-      ...(name === undefined ? {} : { name }),
-      ...(uid === undefined ? {} : { uid }),
-    },
+    targetRef: targetRefOf(pod),
     ...(zone === '' ? {} : { zone }),
     ...endpointHints(service, ready, nodeName, zone),
   };

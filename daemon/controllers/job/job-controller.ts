@@ -11,15 +11,14 @@ import { specSelector } from '../../client/label-index.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import { PodBrake } from '../brakes/pod-brake.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { claimObjects } from '../workload/claim.ts';
+import { claimSelected } from '../workload/claim.ts';
 import { Expectations } from '../workload/expectations.ts';
 import { watchPodsOf } from '../workload/pod-events.ts';
-import { claimCandidates } from '../workload/pod-index.ts';
 import { isTerminating } from '../workload/pod-state.ts';
 import { Predecessors } from '../workload/predecessors.ts';
 import { JobBackoff } from './job-backoff.ts';
 import { ensureJobCondition, isJobFinished, isManagedExternally, newJobCondition } from './job-conditions.ts';
-import { JobPods, type PodChanges } from './job-pods.ts';
+import { JobPods, type PodChanges, unchanged } from './job-pods.ts';
 import { trackFinishedPods } from './job-tracking.ts';
 import {
   hasTracking,
@@ -130,12 +129,11 @@ class JobController {
   async #sync(key: string, job: Job, record: JobRecord): Promise<void> {
     const { client } = this.#context;
     const mayAct = this.#expectations.satisfied(key);
-    const members = await claimObjects(claimCandidates(this.#pods, job, specSelector(job)), {
+    const members = await claimSelected(this.#pods, {
       client,
       resource: pods,
       owner: job,
       ownerResource: jobs,
-      matches: (pod) => specSelector(job).matches(pod.metadata.labels),
       finalizers: [trackingFinalizer],
     });
     // Pruned against this sync's pods: the cache moves on while the sync waits for the API.
@@ -155,7 +153,7 @@ class JobController {
       if (changes.active > 0 || !mayAct) finished = undefined;
     } else {
       const acts = mayAct && !isTerminating(job);
-      changes = acts ? await this.#jobPods.manage(view, backoffMs) : viewCounts(view);
+      changes = acts ? await this.#jobPods.manage(view, backoffMs) : unchanged(view);
       record.mayHaveUnseenPods = changes.error !== undefined && !isApiError(changes.error, 'Forbidden');
       if (isDone(view, changes.active)) {
         const message = 'Reached expected number of succeeded pods';
@@ -208,11 +206,6 @@ function updateBackoff(record: JobRecord, view: JobView, now: Date): number {
 function withStartTime(job: Job, now: Date): Job {
   if (job.status?.startTime !== undefined || isSuspended(job)) return job;
   return { ...job, status: { ...job.status, startTime: formatTime(now) } };
-}
-
-function viewCounts(view: JobView): PodChanges {
-  const { ready, terminating } = view;
-  return { active: view.active.length, ready, terminating, error: undefined, requeueAfterMs: undefined };
 }
 
 function isDone({ job, succeeded }: JobView, active: number): boolean {

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
@@ -121,15 +121,12 @@ export class JobPods {
     await Promise.all(
       doomed.map(async (pod) => {
         try {
-          await remove(pod);
+          await unlessNotFound(remove(pod));
+          removed++;
+          if (isPodReady(pod)) removedReady++;
         } catch (error) {
-          if (!isApiError(error, 'NotFound')) {
-            failure ??= error;
-            return;
-          }
+          failure ??= error;
         }
-        removed++;
-        if (isPodReady(pod)) removedReady++;
       }),
     );
     return {
@@ -185,7 +182,7 @@ export class JobPods {
   }
 }
 
-function unchanged(view: JobView): PodChanges {
+export function unchanged(view: JobView): PodChanges {
   return {
     active: view.active.length,
     ready: view.ready,

@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { formatTime, parseTime } from '../../apimachinery/time.ts';
 import type { Job, JobCondition, JobStatus } from '../../apimachinery/types/batch-v1.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -175,14 +175,11 @@ async function releasePods(
   await Promise.all(
     doomed.map(async (pod) => {
       try {
-        await removeTracking(context, pod);
+        await unlessNotFound(removeTracking(context, pod));
+        released.add(pod.metadata.uid ?? '');
       } catch (error) {
-        if (!isApiError(error, 'NotFound')) {
-          failures.push(error);
-          return;
-        }
+        failures.push(error);
       }
-      released.add(pod.metadata.uid ?? '');
     }),
   );
   return failures;

@@ -21,9 +21,8 @@ export function matchFailurePolicy(policy: PodFailurePolicy | undefined, pod: Po
       case 'Ignore':
         return { action: 'Ignore', counts: false, message: undefined };
       case 'Count':
-        return { action: 'Count', counts: true, message: undefined };
       case 'FailIndex':
-        return { action: 'FailIndex', counts: true, message: undefined };
+        return { action: rule.action, counts: true, message: undefined };
       case 'FailJob':
         return { action: 'FailJob', counts: true, message: `${cause} matching FailJob rule at index ${index}` };
     }

@@ -12,7 +12,7 @@ export function matchSuccessPolicy(
     let needed = succeededCount;
     if (succeededIndexes !== undefined) {
       const wanted = parseIndexes(succeededIndexes, completions);
-      matching = [...wanted].filter((entry) => succeeded.has(entry)).length;
+      matching = wanted.intersection(succeeded).size;
       needed ??= wanted.size;
     }
     if (needed !== undefined && needed > 0 && matching >= needed) return `Matched rules at index ${index}`;

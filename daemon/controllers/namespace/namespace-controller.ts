@@ -1,4 +1,4 @@
-import { isApiError } from '../../apimachinery/api-error.ts';
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import type { Namespace } from '../../apimachinery/types/core-v1.ts';
 import { namespaces, pods } from '../../apimachinery/types/resources.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -37,13 +37,8 @@ export function startNamespaceController(context: ControllerContext, workers: nu
     const cached = informer.lister.get(name);
     if (cached?.metadata.deletionTimestamp === undefined) return;
     pastGrace.add(cached.metadata.uid);
-    try {
-      await finish(await terminating(await context.client.get(namespaces, { name })));
-    } catch (error) {
-      // Gone, or written by somebody else: its event brings it back.
-      if (isApiError(error, 'NotFound')) return;
-      throw error;
-    }
+    // If it is gone, or written by somebody else, its event brings it back.
+    await unlessNotFound(context.client.get(namespaces, { name }).then(terminating).then(finish));
   }
 
   async function terminating(namespace: Namespace): Promise<Namespace> {

@@ -27,9 +27,7 @@ const sizes = new WeakMap<Pod, number>();
 
 /** As the storage limit counts an object, at most. */
 function storedBytesOf(pod: Pod): number {
-  const bytes = sizes.get(pod) ?? Buffer.byteLength(JSON.stringify(pod)) + 1024;
-  sizes.set(pod, bytes);
-  return bytes;
+  return sizes.getOrInsertComputed(pod, () => Buffer.byteLength(JSON.stringify(pod)) + 1024);
 }
 
 /** Evicted pods first, and then the oldest. */

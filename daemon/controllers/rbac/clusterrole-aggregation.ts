@@ -31,10 +31,7 @@ export function aggregatedRules(role: ClusterRole, all: readonly ClusterRole[]):
     const matcher = labelSelectorMatcher(selector);
     for (const other of sorted) {
       if (other.metadata.name === role.metadata.name || !matcher.matches(other.metadata.labels)) continue;
-      for (const rule of other.rules ?? []) {
-        const text = stableStringify(rule);
-        if (!byText.has(text)) byText.set(text, rule);
-      }
+      for (const rule of other.rules ?? []) byText.getOrInsert(stableStringify(rule), rule);
     }
   }
   return [...byText.values()];

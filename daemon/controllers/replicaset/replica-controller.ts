@@ -238,17 +238,7 @@ class ReplicaController<T extends KubernetesObject> {
   async #delete(key: string, owner: T, active: readonly Pod[], count: number): Promise<unknown> {
     const chosen = podsToDelete(active, this.#relatedPods(owner), count, this.#context.now());
     this.#expectations.begin(key, chosen.map(keyOf));
-    const outcomes = await Promise.allSettled(
-      chosen.map(async (pod) => {
-        try {
-          await this.#podControl.delete(owner, pod);
-        } catch (error) {
-          this.#expectations.deletionObserved(key, keyOf(pod));
-          if (!isApiError(error, 'NotFound')) throw error;
-        }
-      }),
-    );
-    return outcomes.find((outcome) => outcome.status === 'rejected')?.reason;
+    return this.#podControl.deleteExpected(owner, chosen, this.#expectations);
   }
 
   /** Pods of every set with the same controller, such as the old and the new one of a rollout. */

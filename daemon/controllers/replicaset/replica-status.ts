@@ -70,14 +70,12 @@ function failureConditions(
   error: string | undefined,
   now: Date,
 ): ReplicaSetCondition[] {
-  const others = old.filter((condition) => condition.type !== 'ReplicaFailure');
-  if (error === undefined) return others;
+  if (error === undefined) return old.filter((condition) => condition.type !== 'ReplicaFailure');
   const reason = surplus < 0 ? 'FailedCreate' : 'FailedDelete';
-  const current = old.find((condition) => condition.type === 'ReplicaFailure');
   // A failure that is known already keeps its first message.
-  if (current !== undefined) return [...old];
+  if (old.some((condition) => condition.type === 'ReplicaFailure')) return [...old];
   return [
-    ...others,
+    ...old,
     { type: 'ReplicaFailure', status: 'True', reason, message: error, lastTransitionTime: formatTime(now) },
   ];
 }

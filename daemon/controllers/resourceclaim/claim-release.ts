@@ -7,7 +7,6 @@ import type { ResourceClaim, ResourceClaimConsumerReference } from '../../apimac
 import { pods, resourceclaims } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
-import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { podClaimAnnotation } from './pod-claims.ts';
 
@@ -31,7 +30,8 @@ async function stillUses(
   return pod !== undefined && pod.metadata.uid === uid && !isDone(pod);
 }
 
-async function release(client: ApiClient, cached: ResourceClaim, podLister: Lister<Pod>): Promise<void> {
+/** Removes pods that are done from the claim's consumers, and deallocates the claim when the last one goes. */
+export async function releaseClaim(client: ApiClient, cached: ResourceClaim, podLister: Lister<Pod>): Promise<void> {
   let claim = cached;
   const key = objectKey(claim);
   const { namespace = '', finalizers = [], deletionTimestamp, annotations } = claim.metadata;
@@ -65,13 +65,4 @@ async function release(client: ApiClient, cached: ResourceClaim, podLister: List
   const pod = podLister.get(joinKey(namespace, owner.name));
   if (pod?.metadata.uid === owner.uid && isDone(pod))
     await client.delete(resourceclaims, key, { preconditions: { uid: claim.metadata.uid ?? '' } });
-}
-
-/** Removes pods that are done from the claim's consumers, and deallocates the claim when the last one goes. */
-export async function releaseClaim(
-  { client }: ControllerContext,
-  claim: ResourceClaim,
-  podLister: Lister<Pod>,
-): Promise<void> {
-  await unlessNotFound(release(client, claim, podLister));
 }

@@ -1,3 +1,4 @@
+import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import { claimKeysOf } from '../../apimachinery/resource-claims.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -26,7 +27,7 @@ export function startResourceClaimController(context: ControllerContext, workers
   });
   const claimQueue = context.reconciler('resource_claim', workers, async (key) => {
     const claim = claims.lister.get(key);
-    if (claim !== undefined) await releaseClaim(context, claim, podInformer.lister);
+    if (claim !== undefined) await unlessNotFound(releaseClaim(context.client, claim, podInformer.lister));
   });
 
   const queueClaimsOf = (pod: Pod): void => {

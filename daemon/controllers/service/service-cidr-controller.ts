@@ -92,8 +92,7 @@ export function startServiceCidrController(context: ControllerContext, workers: 
   async function letGo(cidr: ServiceCIDR): Promise<void> {
     if (!cidr.metadata.finalizers?.includes(finalizer)) return;
     const { client, clock } = context;
-    const since = terminatingSince.get(cidr.metadata.uid) ?? clock.elapsed();
-    terminatingSince.set(cidr.metadata.uid, since);
+    const since = terminatingSince.getOrInsert(cidr.metadata.uid, clock.elapsed());
     if (!canGo(cidr, cidrs.lister.list(), addresses.lister.list())) {
       await setReady(cidr, {
         status: 'False',

@@ -229,8 +229,7 @@ class AttachDetach {
     const { name = '', deletionTimestamp } = attachment.metadata;
     if (deletionTimestamp !== undefined) return false;
     const node = this.#nodes.lister.get(nodeName);
-    const since = this.#unwantedSince.get(name) ?? this.#context.clock.elapsed();
-    this.#unwantedSince.set(name, since);
+    const since = this.#unwantedSince.getOrInsert(name, this.#context.clock.elapsed());
     const lastSeen = node ?? this.#deletedNodes.get(nodeName);
     if (lastSeen !== undefined && !this.#isInUse(attachment, lastSeen)) return true;
     const left = since + maxUnmountMs - this.#context.clock.elapsed();
@@ -291,14 +290,13 @@ class AttachDetach {
 
   async #attach(name: string, { volume, pods: users }: WantedVolume, nodeName: string): Promise<void> {
     const volumeName = volume.metadata.name ?? '';
-    const told = this.#told.get(nodeName) ?? new Map<string, string>();
+    const told = this.#told.getOrInsert(nodeName, new Map<string, string>());
     const warnOnce = (failure: string, message: (pod: Pod) => string): void => {
       const report = `${failure} ${users.map(({ metadata }) => metadata.uid)}`;
       if (told.get(name) === report) return;
       told.set(name, report);
       for (const pod of users) this.#context.event(pods, pod, 'Warning', 'FailedAttachVolume', message(pod));
     };
-    this.#told.set(nodeName, told);
     const failed = (problem: string, time = ''): void =>
       warnOnce(`${time} ${problem}`, () => `AttachVolume.Attach failed for volume "${volumeName}" : ${problem}`);
     const present = this.#attachments.lister.get(name);

@@ -1,8 +1,6 @@
-import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isPodTerminal } from '../../apimachinery/conditions.ts';
 import { defaultClassName, defaultStorageClassAnnotations } from '../../apimachinery/default-class.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
-import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import {
   deployments,
@@ -25,7 +23,6 @@ import {
   reservedVolume,
   selectedNode,
 } from '../../apimachinery/volume-match.ts';
-import type { ObjectKey } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import {
@@ -37,6 +34,7 @@ import {
 import { generationOf, localPathOf } from '../../volumes/directories/rules/volume.ts';
 import { replicatesVolumes, whyClusterCannotReplicate } from '../../volumes/replication/rules/placement.ts';
 import type { ControllerContext } from '../controller-context.ts';
+import { readFresh } from '../node/read-fresh.ts';
 import { joinKey, objectKey } from '../object-key.ts';
 import { bindClaim, setClaimPhase, setVolumePhase, unbindVolume } from './binding-writes.ts';
 import { provision } from './provision.ts';
@@ -175,7 +173,7 @@ class PersistentVolumeBinder {
   /** A volume is taken only for a claim that is current: one that is gone or has another volume would have it reclaimed. */
   async #bind(volume: PersistentVolume, claim: PersistentVolumeClaim): Promise<void> {
     if (volume.spec.claimRef?.uid !== claim.metadata.uid) {
-      const current = await this.#read(persistentvolumeclaims, objectKey(claim));
+      const current = await readFresh(this.#context.client, persistentvolumeclaims, objectKey(claim));
       if (current?.metadata.resourceVersion !== claim.metadata.resourceVersion) return;
     }
     await bindClaim(this.#context, volume, claim);
@@ -205,7 +203,8 @@ class PersistentVolumeBinder {
     const name = claim.spec.volumeName ?? '';
     const cached = this.#volumes.lister.get(name);
     const isIntact = cached?.spec.claimRef?.uid === claim.metadata.uid;
-    const volume = isIntact || name === '' ? cached : await this.#read(persistentvolumes, { name });
+    const volume =
+      isIntact || name === '' ? cached : await readFresh(this.#context.client, persistentvolumes, { name });
     if (cached === undefined && volume !== undefined) this.#claimQueue.addAfter(keyOf(claim), recheckMs);
     if (name === '' || volume === undefined) {
       const what = name === '' ? 'reference to PersistentVolume' : 'its PersistentVolume';
@@ -260,14 +259,10 @@ class PersistentVolumeBinder {
     const { namespace = '', name = '', uid } = volume.spec.claimRef ?? {};
     const cached = this.#claims.lister.get(joinKey(namespace, name));
     if (cached?.metadata.uid === uid) return cached;
-    const claim = await this.#read(persistentvolumeclaims, { namespace, name });
+    const claim = await readFresh(this.#context.client, persistentvolumeclaims, { namespace, name });
     // The informer may never report the deletion of a claim that it has not seen.
     if (claim?.metadata.uid === uid) this.#volumeQueue.addAfter(keyOf(volume), recheckMs);
     return claim;
-  }
-
-  #read<T extends KubernetesObject>(resource: Resource<T>, key: ObjectKey): Promise<T | undefined> {
-    return unlessNotFound(this.#context.client.get(resource, key));
   }
 
   /** The volume's claim was not deleted in this cluster, so the volume waits for a claim of that name. */

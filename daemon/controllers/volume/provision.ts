@@ -11,6 +11,7 @@ import {
   selectedNode,
   storageProvisioner,
 } from '../../apimachinery/volume-match.ts';
+import type { EventDetails } from '../../client/event-recorder.ts';
 import {
   asReplicated,
   chooseDirectory,
@@ -45,6 +46,15 @@ import {
 import { whyNodeHoldsNoCopy } from '../../volumes/replication/rules/report.ts';
 import type { ControllerContext } from '../controller-context.ts';
 
+function reportFailure(
+  context: ControllerContext,
+  claim: PersistentVolumeClaim,
+  message: string,
+  details?: EventDetails,
+): void {
+  context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message, details);
+}
+
 /** Hands a claim to the provisioner of its class. `node`: the one that the scheduler has selected. */
 export async function provision(
   context: ControllerContext,
@@ -54,15 +64,14 @@ export async function provision(
 ): Promise<void> {
   if (storageClass === undefined) {
     const message = `storageclass.storage.k8s.io "${classOf(claim)}" not found`;
-    context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
-    return;
+    return reportFailure(context, claim, message);
   }
   const provisioner = await provisionerFor(context, claim, storageClass);
   if (provisioner.startsWith('kubernetes.io/')) {
     const instead =
       provisioner === noProvisioner ? 'create a PersistentVolume for the claim' : 'use the class of a CSI driver';
     const message = `no volume plugin matched name: ${provisioner}; ${instead}`;
-    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+    return reportFailure(context, claim, message);
   }
   if (claim.metadata.annotations?.[storageProvisioner] !== provisioner) {
     const annotations = {
@@ -77,18 +86,13 @@ export async function provision(
   }
   if (provisioner === localPathProvisioner) return provisionLocalPath(context, claim, storageClass, node);
   const message = `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. If volume creation is delayed, please verify that the provisioner is running and correctly registered.`;
-  context.event(
-    persistentvolumeclaims,
-    claim,
-    'Normal',
-    'ExternalProvisioning',
-    message + standInAdvice(context, provisioner),
-  );
+  const advice = standInAdvice(context, provisioner);
+  context.event(persistentvolumeclaims, claim, 'Normal', 'ExternalProvisioning', message + advice);
 }
 
 /** As upstream's provisioners do, asks for another node by removing the one that was selected. */
 async function reschedule(context: ControllerContext, claim: PersistentVolumeClaim, message: string): Promise<void> {
-  context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+  reportFailure(context, claim, message);
   const { [selectedNode]: _, ...annotations } = claim.metadata.annotations ?? {};
   // The claim may just have been handed to this provisioner. That write brings it here again.
   if (annotations[storageProvisioner] !== localPathProvisioner) return;
@@ -103,32 +107,18 @@ async function provisionLocalPath(
 ): Promise<void> {
   if (context.settings.withoutLocalPath) {
     const message = 'the local-path provisioner is turned off by --disable; use another StorageClass';
-    return context.event(
-      persistentvolumeclaims,
-      claim,
-      'Warning',
-      'ProvisioningFailed',
-      message,
-      causeDetails('NotOffered'),
-    );
+    return reportFailure(context, claim, message, causeDetails('NotOffered'));
   }
   const unsupported = unsupportedByLocalPath(claim);
   if (unsupported !== undefined) {
     const message = `${localPathProvisioner} does not support ${unsupported}: it makes directories that are empty, clones of a claim, or from a backup. Use the class of a CSI driver`;
-    return context.event(
-      persistentvolumeclaims,
-      claim,
-      'Warning',
-      'ProvisioningFailed',
-      message,
-      causeDetails('NotOffered'),
-    );
+    return reportFailure(context, claim, message, causeDetails('NotOffered'));
   }
   const type = volumeTypeOf(claim, storageClass);
   if (type === undefined) {
     const message =
       'the annotations volumeType of the claim and defaultVolumeType of its class must be "local" or "hostPath"';
-    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+    return reportFailure(context, claim, message);
   }
   // The claim's user can select a node, as the scheduler does.
   const selected = claim.metadata.annotations?.[selectedNode];
@@ -139,14 +129,13 @@ async function provisionLocalPath(
   const unknownParameters = describeUnknownParameters(storageClass);
   if (unknownParameters !== undefined && storageClass.provisioner === localPathProvisioner) {
     const message = `${unknownParameters}: delete the class, and create it again with those parameters only`;
-    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', message);
+    return reportFailure(context, claim, message);
   }
   const refusal =
     whyReplicasAreRefused(storageClass) ??
     whySizeIsRefused(storageClass) ??
     whyMountOptionsAreRefused(storageClass.mountOptions);
-  if (refusal !== undefined)
-    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', refusal);
+  if (refusal !== undefined) return reportFailure(context, claim, refusal);
   if (selected !== undefined && replicatesVolumes(storageClass)) {
     const obstacle =
       whyClusterCannotReplicate(context.informer(nodes).lister.list(), storageClass) ??
@@ -156,7 +145,7 @@ async function provisionLocalPath(
   const root = node && localPathRootOf(node);
   const chosen = await chooseDirectory(context, claim, storageClass);
   if (chosen.problem !== undefined) {
-    context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', chosen.problem);
+    reportFailure(context, claim, chosen.problem);
     // Nothing watches the ConfigMap, so the claim is retried.
     throw new Error(chosen.problem);
   }
@@ -164,15 +153,7 @@ async function provisionLocalPath(
   const volume = localPathVolume(claim, storageClass, parent, type);
   if (volume === undefined) {
     const message = 'configuration error, no node was specified: the class must wait for the first consumer';
-    context.event(
-      persistentvolumeclaims,
-      claim,
-      'Warning',
-      'ProvisioningFailed',
-      message,
-      causeDetails('NoNodeSelected'),
-    );
-    return;
+    return reportFailure(context, claim, message, causeDetails('NoNodeSelected'));
   }
   if (node !== undefined && classEnforcesSize(storageClass)) {
     const directory = dirname(directoryOf(volume) ?? '');
@@ -180,8 +161,7 @@ async function provisionLocalPath(
       return reschedule(context, claim, `node ${node.metadata.name} does not have enough free space in ${directory}`);
   }
   const { operation, problem } = await firstFillOf(context.client, claim, localPathOf(volume)!);
-  if (problem !== undefined)
-    return context.event(persistentvolumeclaims, claim, 'Warning', 'ProvisioningFailed', problem);
+  if (problem !== undefined) return reportFailure(context, claim, problem);
   const order = { [makeRequestAnnotation]: String(firstGeneration) };
   const size = classEnforcesSize(storageClass) && { [enforceSizeAnnotation]: 'true' };
   const metadata = { ...volume.metadata, annotations: { ...volume.metadata.annotations, ...size, ...order } };

@@ -2,7 +2,10 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { controllerOf, makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import type { Informer } from '../../client/informer.ts';
+import { specSelector } from '../../client/label-index.ts';
 import { objectKey } from '../object-key.ts';
+import { claimCandidates } from './pod-index.ts';
 import { isTerminating } from './pod-state.ts';
 
 export interface ClaimOptions<T> {
@@ -48,6 +51,16 @@ export async function claimObjects<T extends KubernetesObject>(
   }
   if (errors.length > 0) throw errors[0];
   return claimed;
+}
+
+/** As `claimObjects`, for the cached objects that the owner's `spec.selector` decides about. */
+export function claimSelected<T extends KubernetesObject>(
+  informer: Informer<T>,
+  options: Omit<ClaimOptions<T>, 'matches'> & { readonly owner: Parameters<typeof specSelector>[0] },
+): Promise<T[]> {
+  const selector = specSelector(options.owner);
+  const matches = (object: T): boolean => selector.matches(object.metadata?.labels);
+  return claimObjects(claimCandidates(informer, options.owner, selector), { ...options, matches });
 }
 
 /** Throws if the API says that the owner is gone or being deleted. */

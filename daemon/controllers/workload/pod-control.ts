@@ -2,6 +2,7 @@ import { isApiError } from '../../apimachinery/api-error.ts';
 import { refusalDetails } from '../../apimachinery/balsa/own-refusals.ts';
 import { successorAnnotation } from '../../apimachinery/balsa/successors.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
+import { keyOf } from '../../apimachinery/object-key.ts';
 import { makeControllerReference } from '../../apimachinery/owner-reference.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { Pod, PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
@@ -9,6 +10,8 @@ import { pods } from '../../apimachinery/types/resources.ts';
 import { isNamespaceTerminating } from '../../client/namespace-errors.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import type { ControllerContext } from '../controller-context.ts';
+import { objectKey } from '../object-key.ts';
+import type { Expectations } from './expectations.ts';
 
 /** A pod's name may have 253 characters; generateName adds five. */
 const maxGenerateNameBase = 253 - 5;
@@ -61,13 +64,9 @@ export class PodControl {
 
   /** A pod that is not there any more throws its `NotFound`: its deletion will never be observed. */
   async delete(owner: KubernetesObject, pod: Pod): Promise<void> {
-    const { namespace, name = '' } = pod.metadata;
+    const { name = '', uid } = pod.metadata;
     try {
-      await this.#context.client.delete(
-        pods,
-        { ...(namespace === undefined ? {} : { namespace }), name },
-        pod.metadata.uid === undefined ? {} : { preconditions: { uid: pod.metadata.uid } },
-      );
+      await this.#context.client.delete(pods, objectKey(pod), uid === undefined ? {} : { preconditions: { uid } });
       this.#event(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${name}`);
     } catch (error) {
       if (!isApiError(error, 'NotFound')) {
@@ -75,6 +74,21 @@ export class PodControl {
       }
       throw error;
     }
+  }
+
+  /** Deletes pods whose deletion the owner expects, and stops expecting those that fail. Returns the first error. */
+  async deleteExpected(owner: KubernetesObject, doomed: readonly Pod[], expectations: Expectations): Promise<unknown> {
+    const outcomes = await Promise.allSettled(
+      doomed.map(async (pod) => {
+        try {
+          await this.delete(owner, pod);
+        } catch (error) {
+          expectations.deletionObserved(keyOf(owner), keyOf(pod));
+          if (!isApiError(error, 'NotFound')) throw error;
+        }
+      }),
+    );
+    return outcomes.find((outcome) => outcome.status === 'rejected')?.reason;
   }
 
   #event(owner: KubernetesObject, type: 'Normal' | 'Warning', reason: string, message: string): void {

@@ -7,12 +7,11 @@ import type { PodTemplateSpec } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 import { controllerrevisions } from '../../apimachinery/types/resources.ts';
 import type { Informer } from '../../client/informer.ts';
-import { specSelector } from '../../client/label-index.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { joinKey, objectKey } from '../object-key.ts';
-import { assertStillThere, claimObjects } from './claim.ts';
+import { assertStillThere, claimSelected } from './claim.ts';
 import { refersTo } from './owner-reference.ts';
-import { claimCandidates, indexByController } from './pod-index.ts';
+import { indexByController } from './pod-index.ts';
 import { equalTemplates } from './template-equality.ts';
 
 /** How much of its owner's name a revision's name keeps, to leave room for the hash. */
@@ -82,12 +81,12 @@ export class RevisionHistory {
 
   /** Oldest first; orphans that the owner selects are adopted. */
   async list(owner: HistoryOwner): Promise<ControllerRevision[]> {
-    const revisions = await claimObjects(claimCandidates(this.#informer, owner, specSelector(owner)), {
-      client: this.#context.client,
+    const { client } = this.#context;
+    const revisions = await claimSelected(this.#informer, {
+      client,
       resource: controllerrevisions,
       owner,
       ownerResource: this.#ownerResource,
-      matches: (revision) => specSelector(owner).matches(revision.metadata.labels),
     });
     return revisions.sort(compareRevisions);
   }
