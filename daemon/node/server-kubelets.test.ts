@@ -22,7 +22,8 @@ async function startKubelet(t, ...names) {
   };
   const dialerFor = (key, address) => ({ key, dial: async () => connect(address) });
   const client = { get: async () => ({ metadata: { name: 'n' }, status }) };
-  const kubelets = openKubelets({ ca: ca.cert } as never, dialerFor, { onStop: (stop) => t.teardown(stop) });
+  const context = { config: undefined, onStop: (stop) => t.teardown(stop) };
+  const kubelets = openKubelets({ ca: ca.cert } as never, dialerFor, context);
   return (input) =>
     runJob(kubelets(client as never), 'n', { input } as never, { signal: new AbortController().signal });
 }

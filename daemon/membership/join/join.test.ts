@@ -114,7 +114,7 @@ t.test('an agent joins by its token, once, and is refused what is another’s', 
     pki,
     client,
     removedNodes,
-    store: { store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] as never } },
+    store: { store: { members: async () => [{ name: 'n9', peerUrls: ['https://10.9.8.9:2380'] }] } } as never,
     logger,
   });
   t.teardown(() => server.stop());
