@@ -8,8 +8,8 @@ import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { root } from '../../docs/pages.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
+import { object } from '../../harness/manifests.ts';
 import { type Command, onTerminal } from '../../harness/terminal.ts';
-import { object } from './why/manifests.ts';
 
 t.setTimeout(300_000);
 const directory = t.testdir();

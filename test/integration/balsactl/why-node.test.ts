@@ -6,10 +6,20 @@ import { explanationText } from '../../../ctl/why/text.ts';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
+import {
+  demoPod,
+  deployment,
+  image,
+  ingress,
+  mounting,
+  object,
+  policy,
+  service,
+  shell,
+} from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { gatewayCrds } from '../ingress/gateway-crds.ts';
 import { ca, clientObjects, clientQuestions, pair, tlsPort } from './why/client-setups.ts';
-import { demoPod, deployment, image, ingress, mounting, object, policy, service, shell } from './why/manifests.ts';
 import { createFailingStarts } from './why/start-setups.ts';
 
 /** `balsactl why` on what only a real kubelet and runtime say. All set-ups run at once, in one namespace of one node. */

@@ -13,9 +13,9 @@ import { eventually } from '../../../daemon/lib/testing/eventually.ts';
 import { pages, root } from '../../docs/pages.ts';
 import { runCommand } from '../../harness/commands.ts';
 import { compileCache } from '../../harness/compile-cache.ts';
+import { demoPod, deployment, object } from '../../harness/manifests.ts';
 import { gatewayCrds } from '../ingress/gateway-crds.ts';
 import { edits } from './why/edits.ts';
-import { demoPod, deployment, object } from './why/manifests.ts';
 import {
   broken,
   guardPlugin,

@@ -5,6 +5,7 @@ import t from 'tap';
 import { writePair } from '../../../daemon/pki/pki.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { joinFlags } from '../../harness/cluster.ts';
+import { demoPod, object } from '../../harness/manifests.ts';
 import {
   builtPrograms,
   createTestNodesOf,
@@ -13,7 +14,6 @@ import {
   requireRoot,
   type TestNode,
 } from '../../harness/test-node.ts';
-import { demoPod, object } from '../balsactl/why/manifests.ts';
 import { MovableClock } from './movable-clock.ts';
 import { shownAt } from './shown-certificate.ts';
 

@@ -7,9 +7,9 @@ import t from 'tap';
 import { readKubeconfig, writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { serverNameFor } from '../../../daemon/lib/tls-server-names.ts';
+import { demoPod, shell } from '../../harness/manifests.ts';
 import type { Namespace } from '../../harness/namespace.ts';
 import { createTestCluster, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
-import { demoPod, shell } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(1_200_000);

@@ -9,9 +9,9 @@ import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { rankServers } from '../../../daemon/membership/join/server-ranking.ts';
 import { readPair, writePair } from '../../../daemon/pki/pki.ts';
 import { issue } from '../../../daemon/transport/tls/certificate.ts';
+import { deployment } from '../../harness/manifests.ts';
 import { createTestNodes, eventually, kubectls, onEtcd, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
-import { deployment } from '../balsactl/why/manifests.ts';
 import { shownAt } from './shown-certificate.ts';
 import type { Credentials, Report, Target } from './steady-clients.ts';
 

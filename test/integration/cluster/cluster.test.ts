@@ -4,8 +4,8 @@ import t from 'tap';
 import { bracketHost } from '../../../daemon/lib/host-port.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { succession } from '../../../daemon/loadbalancer/announcing-node.ts';
+import { demoPod, deployment, service, shell } from '../../harness/manifests.ts';
 import { createTestCluster, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
-import { demoPod, deployment, service, shell } from '../balsactl/why/manifests.ts';
 
 /** A server and an agent: joining, and what then has to work across the two. */
 requireRoot();

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import t from 'tap';
 import { commandLinesOf } from '../../docs/command-lines.ts';
 import { pages } from '../../docs/pages.ts';
+import { demoPod } from '../../harness/manifests.ts';
 import { createRepository } from '../../harness/restic-repository.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { claim, deploymentWithClaim, inVolume, mountFileSystem, volumeOf } from '../../harness/volumes.ts';
-import { demoPod } from '../balsactl/why/manifests.ts';
 import { markup, openPage, startChromium, startConsole } from './harness.ts';
 
 /** The console's logs, terminal and backups with real containers, and the commands of its guide. */

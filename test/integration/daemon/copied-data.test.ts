@@ -4,10 +4,10 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:
 import { join } from 'node:path';
 import t from 'tap';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
+import { demoPod } from '../../harness/manifests.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
 import { claim } from '../../harness/volumes.ts';
-import { demoPod } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(900_000);

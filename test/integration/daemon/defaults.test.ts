@@ -7,8 +7,8 @@ import t from 'tap';
 import { crdOf, customKind } from '../../../daemon/apimachinery/testing/custom-kind.ts';
 import { dockerArchive, ociArchive, tarOf } from '../../../daemon/kubelet/testing/image-archives.ts';
 import { staticBusybox } from '../../../scripts/prerequisites.mjs';
+import { demoPod, service } from '../../harness/manifests.ts';
 import { builtPrograms, createTestNodes, eventually, requireRoot } from '../../harness/test-node.ts';
-import { demoPod, service } from '../balsactl/why/manifests.ts';
 
 /** A first week on a server and an agent: manifests, own images, node options, DNS settings and load balancers without a pool. */
 requireRoot();

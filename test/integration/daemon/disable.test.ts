@@ -7,8 +7,8 @@ import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { startKubeProxy } from '../../bench/common/kubernetes-node.ts';
 import { startServer } from '../../bench/common/processes.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
+import { claim, daemonSet, demoPod, object, service, shell } from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { claim, daemonSet, demoPod, object, service, shell } from '../balsactl/why/manifests.ts';
 import { demoChart, helmDirectory } from '../helm/charts.ts';
 
 requireRoot();

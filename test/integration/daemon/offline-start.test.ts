@@ -9,10 +9,10 @@ import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { isMarkedToRunTwice } from '../../../daemon/node-loss/rules/may-run-twice-condition.ts';
 import { openCheckpoint } from '../../../daemon/offline/checkpoint-client.ts';
+import { demoPod, object, policy, service, shell } from '../../harness/manifests.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
 import { claim } from '../../harness/volumes.ts';
-import { demoPod, object, policy, service, shell } from '../balsactl/why/manifests.ts';
 import { gatewayCrds, gatewayObject } from '../ingress/gateway-crds.ts';
 
 /** An agent that reboots with no server in reach runs its pods from its checkpoint, and catches up when a server is back. */

@@ -11,9 +11,9 @@ import t from 'tap';
 import { newCa, servingCertificate } from '../../../daemon/api/testing/certificates.ts';
 import { writeKubeconfig } from '../../../daemon/client/kubeconfig.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { demoPod, object, service } from '../../harness/manifests.ts';
 import { inPrivateNetwork } from '../../harness/private-network.ts';
 import { createTestNode, eventually } from '../../harness/test-node.ts';
-import { demoPod, object, service } from '../balsactl/why/manifests.ts';
 import { cniBinDir } from '../network/lab/cni.ts';
 
 if (inPrivateNetwork(t, import.meta.url)) {

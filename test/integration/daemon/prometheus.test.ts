@@ -3,10 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { fetched } from '../../harness/fetched-programs.ts';
+import { demoPod } from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
 import { faults } from '../../rigs/alerts/faults.ts';
 import { startPrometheus } from '../../rigs/alerts/prometheus.ts';
-import { demoPod } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 const timeout = 600_000;

@@ -7,9 +7,9 @@ import { commandLineOf } from '../../../daemon/lib/processes.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { seed } from '../../../daemon/lib/testing/seed.ts';
 import { snapshotStatus } from '../../../daemon/store/snapshot/snapshot-file.ts';
+import { deployment } from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { Random } from '../../rigs/simulation/random.ts';
-import { deployment } from '../balsactl/why/manifests.ts';
 
 /** What survives: an orderly stop, kill -9 at random moments of a rolling update, and kill -9 of containerd. */
 requireRoot();

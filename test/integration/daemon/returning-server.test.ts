@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { eventuallyWithin } from '../../../daemon/lib/testing/eventually.ts';
 import { openCheckpoint } from '../../../daemon/offline/checkpoint-client.ts';
+import { demoPod, shell } from '../../harness/manifests.ts';
 import { cutPower } from '../../harness/reboot.ts';
 import { createTestNodes, requireRoot } from '../../harness/test-node.ts';
-import { demoPod, shell } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(900_000);

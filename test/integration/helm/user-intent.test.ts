@@ -9,7 +9,7 @@ import {
 } from '../../../daemon/apimachinery/balsa/helm-chart.ts';
 import * as r from '../../../daemon/apimachinery/types/resources.ts';
 import { eventually } from '../../../daemon/lib/testing/eventually.ts';
-import { object } from '../balsactl/why/manifests.ts';
+import { object } from '../../harness/manifests.ts';
 import { demoChart } from './charts.ts';
 import { key, startHelmLab } from './lab.ts';
 

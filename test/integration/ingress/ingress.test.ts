@@ -4,8 +4,8 @@ import t from 'tap';
 import { isRunning } from '../../../daemon/lib/processes.ts';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
+import { deployment, service, tlsSecret } from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { deployment, service, tlsSecret } from '../balsactl/why/manifests.ts';
 import { startPebble } from './pebble.ts';
 
 /** Ingresses and LoadBalancer Services of one node, asked with curl from its network namespace. */

@@ -10,8 +10,8 @@ import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { openCheckpoint } from '../../../daemon/offline/checkpoint-client.ts';
 import { createCa, issue } from '../../../daemon/transport/tls/certificate.ts';
 import { joinFlags } from '../../harness/cluster.ts';
+import { tlsSecret } from '../../harness/manifests.ts';
 import { createTestNodes, eventually, requireRoot, type TestNode } from '../../harness/test-node.ts';
-import { tlsSecret } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(600_000);

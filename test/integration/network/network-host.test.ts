@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
+import { demoPod, policy, service } from '../../harness/manifests.ts';
 import { createTestCluster, eventually, requireRoot } from '../../harness/test-node.ts';
-import { demoPod, policy, service } from '../balsactl/why/manifests.ts';
 
 /** A dual-stack node with real pods, on a host where other programs manage the firewall, routes and links. */
 

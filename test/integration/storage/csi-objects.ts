@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
+import { claim, daemonSet, demoPod, object } from '../../harness/manifests.ts';
 import { typeScriptFlags } from '../../harness/typescript-flags.ts';
-import { claim, daemonSet, demoPod, object } from '../balsactl/why/manifests.ts';
 
 /** Everything that a cluster needs of a driver, written as its makers write it: paths below /var/lib/kubelet, no more said. */
 export const driverName = 'bind.csi.balsa.test';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
+import { demoPod } from '../../harness/manifests.ts';
 import { mountShare, waitingThreads } from '../../harness/share.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { demoPod } from '../balsactl/why/manifests.ts';
 
 /** A node with 20 volumes on a share that stops answering. */
 requireRoot();

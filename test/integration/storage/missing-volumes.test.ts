@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { eventuallyMatches, eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { mountImageOf } from '../../../daemon/volumes/directories/node/image.ts';
+import { demoPod } from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { claim, localPathClass } from '../../harness/volumes.ts';
-import { demoPod } from '../balsactl/why/manifests.ts';
 
 /** A node whose disks come and go. `local-path-guard.test.ts` has every way to lose a volume. */
 requireRoot();

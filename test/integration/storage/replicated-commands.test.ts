@@ -10,8 +10,8 @@ import {
 } from '../../../daemon/volumes/replication/rules/record.ts';
 import { copyReportPrefix, drbdAnnotation } from '../../../daemon/volumes/replication/rules/report.ts';
 import { afterTransition, type NodeTransitionName } from '../../../daemon/volumes/replication/rules/transitions.ts';
+import { claim } from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
-import { claim } from '../balsactl/why/manifests.ts';
 
 requireRoot();
 t.setTimeout(300_000);

@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import { eventuallyMatches } from '../../../daemon/lib/testing/eventually.ts';
 import { write } from '../../harness/files.ts';
+import { demoPod, service, statefulSet } from '../../harness/manifests.ts';
 import { builtPrograms, createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
 import { claim } from '../../harness/volumes.ts';
-import { demoPod, service, statefulSet } from '../balsactl/why/manifests.ts';
 
 /** Volumes that are made for claims: written, kept from pod to pod, and taken away with the claim. */
 requireRoot();

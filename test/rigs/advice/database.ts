@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
+import { object, service } from '../../harness/manifests.ts';
 import { postgresObjects } from '../../harness/postgres/manifests.ts';
 import { procLink } from '../../harness/processes.ts';
 import { claim } from '../../harness/volumes.ts';
-import { object, service } from '../../integration/balsactl/why/manifests.ts';
 import { Database } from '../volumes/database.ts';
 import { processesNamed } from '../volumes/processes.ts';
 import type { AdviceSite } from './site.ts';

@@ -1,5 +1,5 @@
 import { until } from '../../../../daemon/lib/testing/eventually.ts';
-import { cronJob, demoPod, deployment, ingress, job, object, policy, service } from './manifests.ts';
+import { cronJob, demoPod, deployment, ingress, job, object, policy, service } from '../../../harness/manifests.ts';
 import type { Place, Setup } from './setups.ts';
 
 const http = { ports: [{ name: 'http', containerPort: 8080 }] };

@@ -1,5 +1,15 @@
 import { createCa, issue } from '../../../../daemon/transport/tls/certificate.ts';
-import { demoPod, deployment, image, ingress, mounting, object, service, shell, tlsSecret } from './manifests.ts';
+import {
+  demoPod,
+  deployment,
+  image,
+  ingress,
+  mounting,
+  object,
+  service,
+  shell,
+  tlsSecret,
+} from '../../../harness/manifests.ts';
 
 /** Set-ups for a real node, in the namespace `clients`: what only a client sees, and commands that need a real container. */
 export const ca = await createCa('test', new Date());

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import { deployment, job, object, service } from './manifests.ts';
+import { deployment, job, object, service } from '../../../harness/manifests.ts';
 import type { Setup } from './setups.ts';
 
 /** The Secret in which helm keeps a revision. `test/rigs/mistakes` asks about releases of the real helm. */

@@ -1,4 +1,4 @@
-import { cronJob, deployment, job, mounting, statefulSet } from './manifests.ts';
+import { cronJob, deployment, job, mounting, statefulSet } from '../../../harness/manifests.ts';
 import type { Setup } from './setups.ts';
 
 /** A Deployment on one node, which gets `change` once it is available. */

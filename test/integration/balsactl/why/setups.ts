@@ -4,7 +4,6 @@ import { createCa, issue } from '../../../../daemon/transport/tls/certificate.ts
 import { localPathOf } from '../../../../daemon/volumes/directories/rules/volume.ts';
 import { changeVolume, withOperation } from '../../../../daemon/volumes/operations/rules/operation-writes.ts';
 import type { Cluster } from '../../../../sdk/test-cluster/index.ts';
-import { changed, implausible, suspicious } from './change-setups.ts';
 import {
   claim,
   cronJob,
@@ -21,7 +20,8 @@ import {
   service,
   statefulSet,
   tlsSecret,
-} from './manifests.ts';
+} from '../../../harness/manifests.ts';
+import { changed, implausible, suspicious } from './change-setups.ts';
 import { releases } from './release-setups.ts';
 import { blockedRollouts } from './rollout-setups.ts';
 

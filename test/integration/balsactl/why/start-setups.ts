@@ -5,8 +5,8 @@ import { diagnosisOf } from '../../../../daemon/apimachinery/balsa/pod-diagnosis
 import { architecture } from '../../../../daemon/kubelet/node/host-facts.ts';
 import { imageArchive } from '../../../../scripts/image-archive.mjs';
 import { staticBusybox } from '../../../../scripts/prerequisites.mjs';
+import { demoPod, object } from '../../../harness/manifests.ts';
 import { eventually, type TestNode } from '../../../harness/test-node.ts';
-import { demoPod, object } from './manifests.ts';
 
 const namespace = 'starts';
 const image = 'balsa.local/faults:v1';

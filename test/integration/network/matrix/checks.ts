@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { object } from '../../../harness/manifests.ts';
 import { eventually, kubectls } from '../../../harness/test-node.ts';
-import { object } from '../../balsactl/why/manifests.ts';
 import { ask, type Cluster, curl, type EchoPod } from './cluster.ts';
 import { ipv6Of } from './topology.ts';
 

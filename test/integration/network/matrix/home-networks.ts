@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { service } from '../../balsactl/why/manifests.ts';
+import { service } from '../../../harness/manifests.ts';
 import { expectFields, expectText } from './checks.ts';
 import { ask, type Cluster } from './cluster.ts';
 import type { Network } from './networks.ts';

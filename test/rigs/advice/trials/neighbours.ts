@@ -1,6 +1,6 @@
 // Advice about other objects in the database's namespace.
 import { killProcesses } from '../../../harness/commands.ts';
-import { deployment, ingress, object, statefulSet } from '../../../integration/balsactl/why/manifests.ts';
+import { deployment, ingress, object, statefulSet } from '../../../harness/manifests.ts';
 import { processesNamed } from '../../volumes/processes.ts';
 import type { Trial } from '../trial.ts';
 import { offered } from './workloads.ts';

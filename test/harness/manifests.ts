@@ -1,4 +1,4 @@
-import { pod } from '../../../../daemon/apimachinery/testing/objects.ts';
+import { pod } from '../../daemon/apimachinery/testing/objects.ts';
 /** Short ways to write the objects of a set-up. They get their namespace when they are applied. */
 export const image = 'balsa.local/demo:v1';
 
