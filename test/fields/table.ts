@@ -131,7 +131,6 @@ const podRows: readonly Row[] = [
     VolumeMountStatus: 'mountPath name readOnly recursiveReadOnly',
   }),
   honoured(unit('kubelet/kubelet'), {
-    PodSpec: 'nodeName',
     Container: 'imagePullPolicy',
     PodStatus: 'allocatedResources containerStatuses initContainerStatuses resources',
   }),
@@ -348,9 +347,10 @@ const storageRows: readonly Row[] = [
     PersistentVolumeStatus: 'lastPhaseTransitionTime phase reason',
     StorageClass: 'mountOptions parameters provisioner reclaimPolicy volumeBindingMode',
   }),
+  honoured(unit('scheduler/volumes/bind-volumes'), { VolumeNodeAffinity: 'required' }),
   honoured(unit('scheduler/scheduler'), {
+    PodSpec: 'nodeName',
     PersistentVolumeSpec: 'nodeAffinity storageClassName',
-    VolumeNodeAffinity: 'required',
     StorageClass: 'allowedTopologies',
     TopologySelectorTerm: 'matchLabelExpressions',
     TopologySelectorLabelRequirement: 'key values',
