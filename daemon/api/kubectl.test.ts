@@ -116,6 +116,6 @@ spec:
   );
 
   const waited = kubectl('wait', '--for=delete', 'deploy/web', '--timeout=20s');
-  t.equal((await kubectl('delete', '-f', join(directory, 'web.yaml'))).out, 'deployment.apps "web" deleted\n');
+  t.equal((await kubectl('delete', '-f', join(directory, 'web.yaml'), '-o', 'name')).out, 'deployment.apps/web\n');
   t.equal((await waited).code, 0);
 });
