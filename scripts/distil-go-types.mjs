@@ -13,7 +13,7 @@ const packages = new Map();
 /** All source of a package such as `io.k8s.api.core.v1`. */
 function sourceOf(name) {
   if (!packages.has(name)) {
-    const directory = join(sources, 'k8s.io', ...name.split('.').slice(2));
+    const directory = join(sources, 'k8s.io', ...name.replace('-apiserver', '-api').split('.').slice(2));
     const files = readdirSync(directory).filter((file) => file.endsWith('.go') && !/generated|_test/.test(file));
     packages.set(name, files.map((file) => readFileSync(join(directory, file), 'utf8')).join('\n'));
   }
@@ -62,23 +62,11 @@ function fieldsOf([from, struct]) {
   );
 }
 
-/** Debian lacks the sources of the aggregator. */
-const aggregator = {
-  'apiregistration.v1.APIService': 'kind apiVersion metadata! spec! status!',
-  'apiregistration.v1.APIServiceCondition': 'type! status! lastTransitionTime! reason message',
-  'apiregistration.v1.APIServiceList': 'kind apiVersion metadata! items!',
-  'apiregistration.v1.APIServiceSpec':
-    '*service group version insecureSkipTLSVerify caBundle groupPriorityMinimum! versionPriority!',
-  'apiregistration.v1.APIServiceStatus': 'conditions',
-  'apiregistration.v1.ServiceReference': 'namespace name *port',
-};
-
-const facts = { fields: { ...aggregator }, enums: {}, defaults: {} };
+const facts = { fields: {}, enums: {}, defaults: {} };
 for (const [definition, { fields: known }] of Object.entries(definitions)) {
   if (known === undefined) continue;
   const parts = definition.split('.');
   const short = parts.slice(-3).join('.');
-  if (short in aggregator) continue;
   const fields = fieldsOf([parts.slice(0, -1).join('.'), parts.at(-1)]).filter(({ name }) => name in known);
   const missing = Object.keys(known).filter((name) => !fields.some((field) => field.name === name));
   if (missing.length > 0) throw new Error(`the sources are of another version: ${definition} lacks ${missing}`);

@@ -73,7 +73,8 @@ export function generateKubernetesTypes() {
       const always =
         required.has(field) ||
         (isObject && (field === 'metadata' || field === 'spec')) ||
-        (name.endsWith('TemplateSpec') && field === 'spec');
+        (name.endsWith('TemplateSpec') && field === 'spec') ||
+        (name.endsWith('Condition') && ['type', 'status'].includes(field) && marks.includes(`${field}!`));
       const optional = always ? '' : '?';
       return `  ${/^[A-Za-z_$][\w$]*$/.test(field) ? field : JSON.stringify(field)}${optional}: ${type};`;
     });

@@ -237,7 +237,7 @@ t.test('authentication and authorization', async (t) => {
   t.equal(bad.code, 200, 'the certificate counts');
   const token = await listWith('Bearer nonsense');
   t.same(token.body, { ...failure, message: 'Unauthorized', reason: 'Unauthorized', code: 401 });
-  t.equal((await anonymous.get('/version')).body.gitVersion, 'v1.36.0+balsa');
+  t.equal((await anonymous.get('/version')).body.gitVersion, 'v1.38.0+balsa');
   t.match((await anonymous.get('/api/v1/pods')).body.message, /User "system:anonymous" cannot list/);
 
   await bindRole(http, 'edit', 'eve', 'default');

@@ -22,4 +22,4 @@ export const buildVersion: string =
   commit.hash === '' ? version : `${version}+${commit.hash.slice(0, 12)}${commit.isDirty ? '.dirty' : ''}`;
 
 /** The Kubernetes version whose API is served, as `/version` and nodes report it. */
-export const kubernetesVersion = 'v1.36.0';
+export const kubernetesVersion = 'v1.38.0';

@@ -41,7 +41,11 @@ const fieldFacts = (schema: Schema): object => ({
 
 /** Joins a schema with its protobuf message. Fields are paired by name: daemon/api/protobuf/layout.ts numbers the others. */
 export function schemaFacts(name: string, schema: Schema, messages: ReadonlyMap<string, Message>): object {
-  const proto = name.replace(/^io\.k8s\./, 'k8s.io.').replaceAll('-', '_');
+  // The types of CRDs are named after another module than the one that has them.
+  const proto = name
+    .replace(/^io\.k8s\./, 'k8s.io.')
+    .replace('extensions-apiserver', 'extensions-api')
+    .replaceAll('-', '_');
   const message = messages.get(proto);
   if (message === undefined && !withoutMessage.includes(name))
     throw new Error(

@@ -21,7 +21,7 @@ function isCpuUtilization(metric: MetricSpec): boolean {
 }
 
 function cpuStatus(metrics: readonly MetricStatus[] | null | undefined): number | undefined {
-  return metrics?.find((metric) => metric.resource?.name === 'cpu')?.resource?.current.averageUtilization;
+  return metrics?.find((metric) => metric.resource?.name === 'cpu')?.resource?.current?.averageUtilization;
 }
 
 function fromStored(stored: KubernetesObject): AutoscalerV1 {

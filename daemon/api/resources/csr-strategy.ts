@@ -5,7 +5,7 @@ import { keepSpec, keepStatus, setOrDelete } from './status-separation.ts';
 
 /** The server fills in the requesting user, whatever the client sent. */
 export function prepareRequestForCreate(request: CertificateSigningRequest, { identity }: WriteContext): void {
-  request.spec ??= { request: '', signerName: '' };
+  request.spec ??= { request: '', signerName: '', usages: [] };
   const { spec } = request;
   spec.username = identity.name;
   setOrDelete(spec, 'uid', identity.uid);

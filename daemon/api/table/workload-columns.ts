@@ -86,7 +86,7 @@ export const controllerRevisionColumns: readonly Column<ControllerRevision>[] = 
     const group = owner.apiVersion.includes('/') ? `.${owner.apiVersion.split('/')[0]}` : '';
     return `${owner.kind.toLowerCase()}${group}/${owner.name}`;
   }),
-  text('Revision', ({ revision }) => revision),
+  text('Revision', ({ revision = 0 }) => revision),
   ageColumn,
 ];
 

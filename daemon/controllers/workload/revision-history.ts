@@ -160,5 +160,5 @@ export class RevisionHistory {
 function compareRevisions(a: ControllerRevision, b: ControllerRevision): number {
   const age = (revision: ControllerRevision): string =>
     `${revision.metadata.creationTimestamp} ${revision.metadata.name}`;
-  return a.revision - b.revision || (age(a) < age(b) ? -1 : 1);
+  return (a.revision ?? 0) - (b.revision ?? 0) || (age(a) < age(b) ? -1 : 1);
 }

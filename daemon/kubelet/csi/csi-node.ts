@@ -66,7 +66,11 @@ export class CsiNodeObject {
       const { name = '', uid = '' } = (await this.#node()).metadata;
       const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name, uid }];
       const { metadata = { name }, spec = { drivers: [] }, ...kind } = old ?? newObject;
-      const next = { ...kind, metadata: { ...metadata, ownerReferences }, spec: { drivers: change(spec.drivers) } };
+      const next = {
+        ...kind,
+        metadata: { ...metadata, ownerReferences },
+        spec: { drivers: change(spec.drivers ?? []) },
+      };
       if (old === undefined) await this.#client.create(csinodes, next);
       else if (!isDeepStrictEqual(next, old)) await this.#client.update(csinodes, next);
     };

@@ -25,7 +25,7 @@ export async function tokenAttributes(
   const { tokenRequests = [] } = driver?.spec ?? {};
   if (tokenRequests.length === 0) return {};
   const tokens: Record<string, BoundToken> = {};
-  for (const { audience, expirationSeconds = defaultTokenSeconds } of tokenRequests) {
+  for (const { audience = '', expirationSeconds = defaultTokenSeconds } of tokenRequests) {
     const { token, expirationTimestamp } = await sources.serviceAccountToken(pod, audience, expirationSeconds);
     tokens[audience] = { token, expirationTimestamp };
   }

@@ -15,7 +15,7 @@ const isPlainAnswer = ({ cause }: Error): boolean => messagePatterns.plainHttpAn
 
 /** Any answer is a success, whatever its status. As upstream, a server without TLS is asked again without it. */
 async function httpHook(action: HTTPGetAction, container: Container, podIp: string, warn: Warn): Promise<void> {
-  const get = (what: HTTPGetAction) => httpGet(what, container, podIp, httpTimeoutMs, 'kube-lifecycle/1.36');
+  const get = (what: HTTPGetAction) => httpGet(what, container, podIp, httpTimeoutMs, 'kube-lifecycle/1.38');
   await get(action).catch(async (error: Error) => {
     if (action.scheme !== 'HTTPS' || !isPlainAnswer(error)) throw error;
     const httpHeaders = (action.httpHeaders ?? []).filter(({ name }) => name.toLowerCase() !== 'authorization');

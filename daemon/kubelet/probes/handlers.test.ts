@@ -35,7 +35,7 @@ t.test('http', async (t) => {
   t.teardown(() => server.close());
   const probe = (path: string, timeout = 30_000) =>
     probeHttp({ path, port, httpHeaders: [{ name: 'X-Own', value: 'y' }] }, container, '127.0.0.1', timeout);
-  t.strictSame(await probe('/ok'), { outcome: 'success', output: 'kube-probe/1.36 y' });
+  t.strictSame(await probe('/ok'), { outcome: 'success', output: 'kube-probe/1.38 y' });
   t.strictSame(await probe('/no'), {
     outcome: 'failure',
     output: 'HTTP probe failed with statuscode: 503',

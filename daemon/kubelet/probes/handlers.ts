@@ -173,7 +173,7 @@ export async function httpGet(
   container: Container,
   podIp: string,
   timeoutMs: number,
-  userAgent = 'kube-probe/1.36',
+  userAgent = 'kube-probe/1.38',
 ): Promise<HttpAnswer> {
   let url = httpGetUrl(action, container, podIp);
   const headers = requestHeaders(action, userAgent);

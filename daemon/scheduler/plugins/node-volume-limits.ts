@@ -74,7 +74,7 @@ export const nodeVolumeLimits: SchedulerPlugin = {
       (name) => csiDrivers.lister.get(name)?.spec.preventPodSchedulingIfMissing,
     );
     const filter = (node: NodeInfo) => {
-      const has = (driver: string) => csiNodes.lister.get(node.name)?.spec.drivers.some(({ name }) => name === driver);
+      const has = (driver: string) => csiNodes.lister.get(node.name)?.spec.drivers?.some(({ name }) => name === driver);
       if (!required.every(has)) {
         return noDriver;
       }

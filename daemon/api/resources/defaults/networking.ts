@@ -7,7 +7,7 @@ export function defaultIngress(ingress: Ingress): void {
 }
 
 export function defaultIngressClass(ingressClass: IngressClass): void {
-  ingressClass.spec ??= {};
+  ingressClass.spec ??= { controller: '' };
   if (ingressClass.spec.parameters !== undefined) ingressClass.spec.parameters.scope ??= 'Cluster';
 }
 

@@ -125,7 +125,7 @@ export function validateCsiDriver({ spec }: CSIDriver, errors: Errors): void {
   if (period !== undefined && period < 10)
     invalid(errors, 'spec.nodeAllocatableUpdatePeriodSeconds', period, 'must be greater than or equal to 10 seconds');
   const audiences = new Set<string>();
-  for (const [index, { audience, expirationSeconds: seconds }] of (spec.tokenRequests ?? []).entries()) {
+  for (const [index, { audience = '', expirationSeconds: seconds }] of (spec.tokenRequests ?? []).entries()) {
     const at = `spec.tokenRequests[${index}]`;
     if (audiences.has(audience)) duplicate(errors, `${at}.audience`, audience);
     audiences.add(audience);
