@@ -12,6 +12,7 @@ import { chooseNode } from '../archive/node.ts';
 import { projectRoot, run, usersPath } from '../archive/run.ts';
 import { reportUntested } from '../archive/untested.ts';
 import { auditBundledPackages } from './audit.ts';
+import { refuseEndedRuntimes } from './ended-runtimes.ts';
 import { fetchSyft, writeSbom } from './sbom.ts';
 import { readSigningKey, writeSumsAndSignatures } from './signing.ts';
 
@@ -57,9 +58,10 @@ async function release(): Promise<string> {
     throw new Error(`${out} is not empty: remove it, or name another directory with --out`);
   const changes = await run('git', ['status', '--porcelain']);
   if (changes !== '') throw new Error(`a release is built from a commit; commit or remove these:\n${changes}`);
-  // A wrong checksum or an unpatched Node.js stops the release before anything is built.
+  // A wrong checksum, an ended runtime or an unpatched Node.js stops the release before anything is built.
   for (const architecture of [...chosen].map(architectureNamed)) {
     const makerBuilds = readMakerBuilds(architecture);
+    refuseEndedRuntimes(architecture, makerBuilds);
     const node = chooseNode(architecture, makerBuilds);
     reportUntested(shippedPackages(architecture.name), node, makerBuilds, architecture.name);
   }
