@@ -20,7 +20,11 @@ export const storageRows: readonly ResourceDescriptor[] = [
     allowUnconditionalUpdate: false,
     defaults: defaultCsiDriver,
   }),
-  defineResource(csinodes, { returnsDeleted: true, allowUnconditionalUpdate: false }),
+  defineResource(csinodes, {
+    returnsDeleted: true,
+    allowUnconditionalUpdate: false,
+    ...separateStatus({ initialStatus: () => ({}), statusKeeps: 'metadata' }),
+  }),
   defineResource(csistoragecapacities, { allowUnconditionalUpdate: false }),
   defineResource(storageclasses, { returnsDeleted: true, shortNames: ['sc'], defaults: defaultStorageClass }),
   defineResource(volumeattachments, {

@@ -36,6 +36,7 @@ t.test('who may write the status of these may not change their labels', async (t
     .map(({ handle }) => handle.resource);
   const expected = [
     'apiservices',
+    'csinodes',
     'deployments',
     'flowschemas',
     'prioritylevelconfigurations',
