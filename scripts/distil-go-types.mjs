@@ -1,10 +1,16 @@
-// node scripts/distil-go-types.mjs <directory with k8s.io/>: writes daemon/apimachinery/go-types.json, the facts of Kubernetes' Go types
-// that its published schema lacks. Run it when kubernetes-api.json is of a new version. Debian has the sources in /usr/share/gocode/src:
-// golang-k8s-{api,apimachinery,apiextensions-apiserver}-dev. daemon/apimachinery/codec/go-fields.ts says what the marks mean.
+// node scripts/distil-go-types.mjs <Kubernetes tree>
+//
+// Writes daemon/apimachinery/go-types.json, the facts of Kubernetes' Go types that its published schema lacks. Run it on
+// the tree that kubernetes-api.json was generated from. daemon/apimachinery/codec/go-fields.ts says what the marks mean.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-const [sources = '/usr/share/gocode/src'] = process.argv.slice(2);
+const [tree] = process.argv.slice(2);
+if (tree === undefined) {
+  console.error('usage: node scripts/distil-go-types.mjs <Kubernetes tree>');
+  process.exit(1);
+}
+
 const inProject = (name) => new URL(`../daemon/apimachinery/${name}`, import.meta.url);
 const { definitions } = JSON.parse(readFileSync(inProject('kubernetes-api.json'), 'utf8'));
 
@@ -13,7 +19,7 @@ const packages = new Map();
 /** All source of a package such as `io.k8s.api.core.v1`. */
 function sourceOf(name) {
   if (!packages.has(name)) {
-    const directory = join(sources, 'k8s.io', ...name.replace('-apiserver', '-api').split('.').slice(2));
+    const directory = join(tree, 'staging/src/k8s.io', ...name.replace('-apiserver', '-api').split('.').slice(2));
     const files = readdirSync(directory).filter((file) => file.endsWith('.go') && !/generated|_test/.test(file));
     packages.set(name, files.map((file) => readFileSync(join(directory, file), 'utf8')).join('\n'));
   }

@@ -20,7 +20,9 @@ export function formatFacts(value: unknown, depth = 0): string {
   return `{${members.map((member) => `${newLine}  ${member}`).join(',')}${newLine}}`;
 }
 
-function readSwagger(file: string): { definitions: Record<string, Schema>; paths: Paths } {
+/** `tree`: the source of Kubernetes. */
+export function readSwagger(tree: string): { definitions: Record<string, Schema>; paths: Paths } {
+  const file = join(tree, 'api/openapi-spec/swagger.json');
   try {
     const { definitions, paths } = JSON.parse(readFileSync(file, 'utf8').trim());
     if (!definitions || !paths) throw new Error('it is not an OpenAPI v2 document');
@@ -30,10 +32,11 @@ function readSwagger(file: string): { definitions: Record<string, Schema>; paths
   }
 }
 
-/** Returns the text of kubernetes-api.json, from `swagger.json` in a directory and every `generated.proto` below it. */
-export function generateApiFacts(directory: string, version: string): string {
+/** Returns the text of kubernetes-api.json, from the OpenAPI document and the proto files of a Kubernetes source tree. */
+export function generateApiFacts(tree: string, version: string): string {
   if (!/^v\d+\.\d+$/.test(version)) throw new Error(`the version must be like v1.37, not "${version}"`);
-  const { definitions, paths } = readSwagger(join(directory, 'swagger.json'));
+  const { definitions, paths } = readSwagger(tree);
+  const directory = join(tree, 'staging/src/k8s.io');
   const messages = new Map(
     readdirSync(directory, { recursive: true, encoding: 'utf8' })
       .filter((name) => basename(name) === 'generated.proto')
