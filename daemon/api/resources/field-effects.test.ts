@@ -119,3 +119,49 @@ t.test('what upstream drops by default is dropped', async (t) => {
   const { endpoints } = await stored('/apis/discovery.k8s.io/v1/namespaces/default/endpointslices', slice);
   t.notOk(endpoints[0].deprecatedTopology);
 });
+
+t.test('the fields of gates that are off are dropped from pods, workloads and storage', async (t) => {
+  const container = {
+    ...containers[0],
+    hostCgroupNamespace: true,
+    securityContext: { cgroupOptions: { mountMode: 'ReadWrite' } },
+    volumeMounts: [{ name: 'v', mountPath: '/v', bindMountOptions: ['noexec'] }],
+  };
+  const spec = {
+    containers: [container],
+    volumes: [{ name: 'v' }],
+    podNetwork: 'Default',
+    evictionResponders: [{ name: 'a.test/b', priority: 1 }],
+  };
+  const gated =
+    /hostCgroupNamespace|cgroupOptions|bindMountOptions|podNetwork|evictionResponders|"scheduling"|"rule"|driverRegistrations/;
+  const isDropped = ({ spec }) => t.notMatch(JSON.stringify(spec), gated);
+  isDropped(await stored(`${core}/pods`, { spec }));
+
+  const { body: pod } = await http.post(`${core}/pods`, { metadata: { name: 'gated' }, spec });
+  const ephemeralContainers = [{ ...container, name: 'debug' }];
+  const path = `${core}/pods/gated/ephemeralcontainers`;
+  const { body: debugged } = await http.put(path, { ...pod, spec: { ...pod.spec, ephemeralContainers } });
+  t.equal(debugged.spec.ephemeralContainers.length, 1);
+  isDropped(debugged);
+
+  const scheduling = { schedulingPolicy: { gang: {} } };
+  const template = { metadata: { labels: { a: '1' } }, spec };
+  const selector = { matchLabels: { a: '1' } };
+  isDropped(await stored('/apis/apps/v1/namespaces/default/deployments', { spec: { scheduling, selector, template } }));
+
+  const podFailurePolicy = { rules: [{ name: 'rule', action: 'Ignore', onPodConditions: [{ type: 'A' }] }] };
+  const job = { scheduling, podFailurePolicy, template: { spec: { ...spec, restartPolicy: 'Never' } } };
+  isDropped(await stored('/apis/batch/v1/namespaces/default/jobs', { spec: job }));
+
+  const driverRegistrations = [{ name: 'a.test', nodeID: 'n' }];
+  isDropped(await stored('/apis/storage.k8s.io/v1/csinodes', { spec: { drivers: [], driverRegistrations } }));
+});
+
+t.test('a pod is refused if it asks for a protection whose gate is off', async (t) => {
+  const withSpec = (spec: object) => stored(`${core}/pods`, { spec: { containers, ...spec } });
+  await t.rejects(withSpec({ podNetwork: 'Isolated' }), /spec.podNetwork: Forbidden/);
+  const withProfile = (type: string) => withSpec({ securityContext: { seccompProfile: { type, oci: { ref: 'a' } } } });
+  await t.rejects(withProfile('OCI'), /seccompProfile.type: Unsupported value/);
+  await t.rejects(withProfile('Unconfined'), /seccompProfile.oci: Invalid value/);
+});

@@ -6,7 +6,7 @@ import {
   volumeattachments,
   volumeattributesclasses,
 } from '../../apimachinery/types/resources.ts';
-import { defaultCsiDriver, defaultStorageClass, defaultVolumeAttachment } from './defaults/storage.ts';
+import { defaultCsiDriver, defaultCsiNode, defaultStorageClass, defaultVolumeAttachment } from './defaults/storage.ts';
 import { defineResource } from './define-resource.ts';
 import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { separateStatus } from './status-separation.ts';
@@ -23,6 +23,7 @@ export const storageRows: readonly ResourceDescriptor[] = [
   defineResource(csinodes, {
     returnsDeleted: true,
     allowUnconditionalUpdate: false,
+    defaults: defaultCsiNode,
     ...separateStatus({ initialStatus: () => ({}), statusKeeps: 'metadata' }),
   }),
   defineResource(csistoragecapacities, { allowUnconditionalUpdate: false }),

@@ -1,5 +1,6 @@
 import type { Container, HTTPGetAction, LifecycleHandler, Probe } from '../../../apimachinery/types/core-v1.ts';
 import { own } from '../../../lib/own-keys.ts';
+import { dropGatedOfContainer } from './gated-fields.ts';
 import { defaultPullPolicy } from './image-reference.ts';
 
 function defaultHttpGet(action: HTTPGetAction | undefined): void {
@@ -24,6 +25,7 @@ function defaultHandler(handler: LifecycleHandler | undefined): void {
 
 /** Sets the defaults of a container of any sort, in a pod or in a template (`SetDefaults_Container`). */
 export function defaultContainer(container: Container): void {
+  dropGatedOfContainer(container);
   container.imagePullPolicy ||= defaultPullPolicy(container.image ?? '');
   container.terminationMessagePath ||= '/dev/termination-log';
   container.terminationMessagePolicy ||= 'File';

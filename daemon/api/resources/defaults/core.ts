@@ -8,6 +8,7 @@ import type {
   ResourceQuota,
   Secret,
 } from '../../../apimachinery/types/core-v1.ts';
+import { drop } from './gated-fields.ts';
 import { defaultClaimSpec, defaultSharedSources } from './volumes.ts';
 
 /** Every namespace carries its own name as a label, so that selectors can name it. */
@@ -65,6 +66,7 @@ export function defaultPersistentVolume(volume: PersistentVolume): void {
 export function defaultPersistentVolumeClaim(claim: PersistentVolumeClaim): void {
   claim.spec ??= {};
   claim.status ??= {};
+  drop(claim.status, 'healthStatus');
   claim.status.phase ||= 'Pending';
   defaultClaimSpec(claim.spec);
 }

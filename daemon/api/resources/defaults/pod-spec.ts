@@ -1,10 +1,12 @@
 import { containerAmounts, isWholePodAmount } from '../../../apimachinery/quota-usage.ts';
 import type { Container, Pod, PodSpec, PodStatus, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
 import { defaultContainer, defaultRequestsFromLimits } from './containers.ts';
+import { drop, dropGatedOfPod } from './gated-fields.ts';
 import { defaultVolume } from './volumes.ts';
 
 /** Sets the defaults that pods and pod templates share (`SetDefaults_PodSpec`). */
 function defaultPodSpec(spec: PodSpec): void {
+  dropGatedOfPod(spec);
   spec.containers ??= [];
   for (const container of spec.containers) defaultContainer(container);
   for (const container of spec.initContainers ?? []) defaultContainer(container);
@@ -61,6 +63,7 @@ function alignPodIps(status: PodStatus): void {
 
 export function defaultPodStatus(pod: Pod): void {
   pod.status ??= {};
+  drop(pod.status, 'volumeStatuses');
   alignPodIps(pod.status);
 }
 

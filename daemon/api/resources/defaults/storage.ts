@@ -1,8 +1,14 @@
-import type { CSIDriver, StorageClass, VolumeAttachment } from '../../../apimachinery/types/storage-v1.ts';
+import type { CSIDriver, CSINode, StorageClass, VolumeAttachment } from '../../../apimachinery/types/storage-v1.ts';
+import { drop } from './gated-fields.ts';
 
 export function defaultStorageClass(storageClass: StorageClass): void {
   storageClass.reclaimPolicy ??= 'Delete';
   storageClass.volumeBindingMode ??= 'Immediate';
+}
+
+export function defaultCsiNode(node: CSINode): void {
+  drop(node.spec, 'driverRegistrations');
+  drop(node.status, 'storageHealth');
 }
 
 export function defaultCsiDriver(driver: CSIDriver): void {

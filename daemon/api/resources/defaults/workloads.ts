@@ -8,6 +8,7 @@ import type {
 import type { CronJob, Job, JobSpec } from '../../../apimachinery/types/batch-v1.ts';
 import type { PodTemplate, ReplicationController } from '../../../apimachinery/types/core-v1.ts';
 import { templateGeneration } from '../daemonset-strategy.ts';
+import { drop } from './gated-fields.ts';
 import { defaultPodTemplate } from './pod-spec.ts';
 import { defaultClaimSpec } from './volumes.ts';
 
@@ -17,6 +18,7 @@ export function defaultDeployment(deployment: Deployment): void {
   deployment.spec ??= { selector: {}, template: emptyTemplate() };
   deployment.status ??= {};
   const { spec } = deployment;
+  drop(spec, 'scheduling');
   spec.template ??= emptyTemplate();
   defaultPodTemplate(spec.template);
   spec.replicas ??= 1;
@@ -99,8 +101,11 @@ export function defaultReplicationController(controller: ReplicationController):
   spec.replicas ??= 1;
 }
 
-function defaultFailurePolicy({ podFailurePolicy }: JobSpec): void {
-  for (const rule of podFailurePolicy?.rules ?? []) {
+/** What a Job shares with a CronJob's template. */
+function defaultJobSpec(spec: JobSpec): void {
+  drop(spec, 'scheduling');
+  for (const rule of spec.podFailurePolicy?.rules ?? []) {
+    drop(rule, 'name');
     for (const pattern of rule.onPodConditions ?? []) pattern.status ||= 'True';
   }
 }
@@ -119,7 +124,7 @@ export function defaultJob(job: Job): void {
   spec.completionMode ??= 'NonIndexed';
   spec.suspend ??= false;
   spec.manualSelector ??= false;
-  defaultFailurePolicy(spec);
+  defaultJobSpec(spec);
   spec.podReplacementPolicy ??= spec.podFailurePolicy === undefined ? 'TerminatingOrFailed' : 'Failed';
 }
 
@@ -132,7 +137,7 @@ export function defaultCronJob(cronJob: CronJob): void {
   spec.jobTemplate.spec ??= { template: emptyTemplate() };
   spec.jobTemplate.spec.template ??= emptyTemplate();
   defaultPodTemplate(spec.jobTemplate.spec.template);
-  defaultFailurePolicy(spec.jobTemplate.spec);
+  defaultJobSpec(spec.jobTemplate.spec);
   spec.concurrencyPolicy ||= 'Allow';
   spec.suspend ??= false;
   spec.successfulJobsHistoryLimit ??= 3;

@@ -168,6 +168,9 @@ export function validatePodSpec(spec: PodSpec, field: string, isPod: boolean, er
   validateTopologySpread(spec.topologySpreadConstraints, `${field}.topologySpreadConstraints`, errors);
   validateHostProcess(spec, field, errors);
   validateHostUsers(spec, field, errors);
+  if (spec.podNetwork !== undefined) {
+    forbidden(errors, `${field}.podNetwork`, 'the NetworkIsolatedPods feature gate is disabled');
+  }
   validateHostnameOverride(spec, `${field}.hostnameOverride`, errors);
   for (const [name, check] of optionalNames) {
     const value = spec[name];

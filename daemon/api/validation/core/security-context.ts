@@ -26,6 +26,9 @@ function validateSeccomp(profile: SeccompProfile | undefined, field: string, err
   const { type, localhostProfile } = profile;
   if (!type) required(errors, `${field}.type`, 'type is required when seccompProfile is set');
   else if (!profileTypes.includes(type)) notSupported(errors, `${field}.type`, type, profileTypes);
+  if (profile.oci !== undefined && type !== 'OCI') {
+    invalid(errors, `${field}.oci`, '', 'may only be specified when `type` is "OCI"');
+  }
   const at = `${field}.localhostProfile`;
   if (type !== 'Localhost') {
     if (localhostProfile !== undefined) invalid(errors, at, profile, 'can only be set when seccomp type is Localhost');
