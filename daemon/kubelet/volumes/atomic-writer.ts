@@ -6,6 +6,8 @@ import { type PayloadFiles, pooledFiles } from './payload-files.ts';
 export interface PayloadFile {
   readonly data: Buffer;
   readonly mode: number;
+  /** The owner, if that is not root. `prepare` of `writePayload` sets it. */
+  readonly user?: number | undefined;
 }
 
 /** Relative path -> content. */

@@ -59,7 +59,7 @@ export const emptyDir: VolumePlugin = {
   handles: (volume) => volume.emptyDir !== undefined,
   async setUp(request) {
     const { pod, volume, directory } = request;
-    const { medium = '' } = volume.emptyDir ?? {};
+    const { medium = '', mode = medium === 'Memory' ? 0o1777 : 0o777 } = volume.emptyDir ?? {};
     const mounted: MountedVolume = {
       path: directory,
       readOnly: false,
@@ -72,7 +72,7 @@ export const emptyDir: VolumePlugin = {
     const files = (await exists(directory)) ? isolatedFiles(directory) : ownFiles;
     if (files === ownFiles) await mkdir(directory, { recursive: true });
     if (medium !== '' && !(await isMountPoint(directory))) await mountMedium(request, medium);
-    await files.chmod(directory, medium === 'Memory' ? 0o1777 : 0o777);
+    await files.chmod(directory, mode);
     const { gid } = await files.stat(directory);
     if (gid !== pod.spec?.securityContext?.fsGroup) await applyFsGroup(pod, directory, false, { files });
     prepared.add(directory);

@@ -8,10 +8,30 @@ import { diagnosed, ifObjectMissing, missingKey } from '../diagnosis/diagnosed-e
 import { currentVersion, type Payload, type PayloadFile, writePayload } from './atomic-writer.ts';
 import { filesFor, makeInMemory } from './in-memory.ts';
 import { makeNestedMountPoints } from './nested-mounts.ts';
-import { applyFsGroup, ownFiles } from './ownership.ts';
+import { applyFsGroup, commonUser, ownFiles } from './ownership.ts';
 import type { MountedVolume, VolumeRequest } from './plugin.ts';
 
-export const defaultFileMode = 0o644;
+const defaultFileMode = 0o644;
+
+/** The mode and the owner of a volume's files, unless their items name others. */
+export interface FileDefaults {
+  readonly defaultMode?: number;
+  readonly defaultUser?: number;
+}
+
+const itemFile = (data: Buffer, item: Pick<KeyToPath, 'mode' | 'user'>, defaults: FileDefaults): PayloadFile => ({
+  data,
+  mode: item.mode ?? defaults.defaultMode ?? defaultFileMode,
+  user: item.user ?? defaults.defaultUser,
+});
+
+/** The file of a projected token or key. It is for its reader alone where the pod says who that is. */
+export function credentialFile({ pod, volume }: VolumeRequest, data: Buffer, source: { user?: number }): PayloadFile {
+  const file = itemFile(data, source, volume.projected ?? {});
+  const user = file.user ?? commonUser(pod);
+  const hasReader = user !== undefined || pod.spec.securityContext?.fsGroup !== undefined;
+  return hasReader ? { data, mode: 0o600, user } : file;
+}
 
 const maxPodBytes = 128 * 1024 * 1024;
 const pageBytes = 4096;
@@ -48,7 +68,7 @@ function selectKeys(
   { countPayloadFile }: VolumeRequest,
   keys: Keys,
   { items, optional }: KeyedSource,
-  mode: number,
+  defaults: FileDefaults,
   missing: (key: string, index: number) => Error,
 ): Payload {
   const selected: readonly KeyToPath[] = items?.length ? items : keys.all().map((key) => ({ key, path: key }));
@@ -56,7 +76,7 @@ function selectKeys(
   for (const [index, item] of selected.entries()) {
     const data = keys.read(item.key);
     countPayloadFile(data?.length ?? 0);
-    if (data !== undefined) result.set(item.path, { data, mode: item.mode ?? mode });
+    if (data !== undefined) result.set(item.path, itemFile(data, item, defaults));
     else if (optional !== true) throw missing(item.key, index);
   }
   return result;
@@ -65,7 +85,11 @@ function selectKeys(
 const decoded = (text: string | undefined, encoding: BufferEncoding): Buffer | undefined =>
   text === undefined ? undefined : Buffer.from(text, encoding);
 
-export async function configMapPayload(request: VolumeRequest, source: KeyedSource, mode: number): Promise<Payload> {
+export async function configMapPayload(
+  request: VolumeRequest,
+  source: KeyedSource,
+  defaults: FileDefaults,
+): Promise<Payload> {
   const namespace = request.pod.metadata?.namespace ?? '';
   const map = await unlessOptional(source.optional, request.sources.configMap(namespace, source.name)).catch(
     ifObjectMissing('ConfigMap', source.name, 'configMap.name'),
@@ -74,7 +98,7 @@ export async function configMapPayload(request: VolumeRequest, source: KeyedSour
     all: () => Object.keys({ ...map?.data, ...map?.binaryData }),
     read: (key) => decoded(own(map?.binaryData, key), 'base64') ?? decoded(own(map?.data, key), 'utf8'),
   };
-  return selectKeys(request, keys, source, mode, (key, index) =>
+  return selectKeys(request, keys, source, defaults, (key, index) =>
     diagnosed(
       new Error(`configmap references non-existent config key: ${key}`),
       missingKey('ConfigMap', source.name, key, `configMap.items[${index}].key`),
@@ -82,7 +106,11 @@ export async function configMapPayload(request: VolumeRequest, source: KeyedSour
   );
 }
 
-export async function secretPayload(request: VolumeRequest, source: KeyedSource, mode: number): Promise<Payload> {
+export async function secretPayload(
+  request: VolumeRequest,
+  source: KeyedSource,
+  defaults: FileDefaults,
+): Promise<Payload> {
   const namespace = request.pod.metadata?.namespace ?? '';
   const secret = await unlessOptional(source.optional, request.sources.secret(namespace, source.name)).catch(
     ifObjectMissing('Secret', source.name, 'secret.secretName'),
@@ -91,7 +119,7 @@ export async function secretPayload(request: VolumeRequest, source: KeyedSource,
     all: () => Object.keys(secret?.data ?? {}),
     read: (key) => decoded(own(secret?.data, key), 'base64'),
   };
-  return selectKeys(request, keys, source, mode, (key, index) =>
+  return selectKeys(request, keys, source, defaults, (key, index) =>
     diagnosed(
       new Error(`references non-existent secret key: ${key}`),
       missingKey('Secret', source.name, key, `secret.items[${index}].key`),
@@ -102,7 +130,7 @@ export async function secretPayload(request: VolumeRequest, source: KeyedSource,
 export function downwardPayload(
   { pod, facts, countPayloadFile }: VolumeRequest,
   items: readonly DownwardAPIVolumeFile[] | undefined,
-  mode: number,
+  defaults: FileDefaults,
 ): Payload {
   const result = new Map<string, PayloadFile>();
   for (const item of items ?? []) {
@@ -113,7 +141,7 @@ export function downwardPayload(
           ? resourceValue(pod, item.resourceFieldRef, facts)
           : '';
     countPayloadFile(text.length);
-    result.set(item.path, { data: Buffer.from(text), mode: item.mode ?? mode });
+    result.set(item.path, itemFile(Buffer.from(text), item, defaults));
   }
   return result;
 }
@@ -122,13 +150,11 @@ interface WriteOptions {
   readonly payload: Payload;
   /** May be secret, so it is kept in memory. */
   readonly secret: boolean;
-  /** The files that belong to another user than root. */
-  readonly user?: { readonly uid: number; readonly files: readonly string[] } | undefined;
 }
 
 /** Writes the payload into the volume's directory, owned as the pod asks. */
 export async function writeVolume(request: VolumeRequest, options: WriteOptions): Promise<MountedVolume> {
-  const { payload, secret, user } = options;
+  const { payload, secret } = options;
   const { pod, directory } = request;
   const path = secret ? await makeInMemory(request) : directory;
   if (!secret) await mkdir(path, { recursive: true });
@@ -139,7 +165,7 @@ export async function writeVolume(request: VolumeRequest, options: WriteOptions)
     await applyFsGroup(pod, path, false, { files: ownFiles });
   }
   const setOwners = async (version: string): Promise<void> => {
-    if (user !== undefined) for (const name of user.files) await chown(join(version, name), user.uid, -1);
+    for (const [name, { user }] of payload) if (user !== undefined) await chown(join(version, name), user, -1);
     await applyFsGroup(pod, version, true, { files: ownFiles });
   };
   await writePayload(path, payload, setOwners, files);

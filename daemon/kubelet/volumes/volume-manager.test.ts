@@ -125,6 +125,46 @@ t.test('volumes of API objects have the files, paths and modes that they name', 
   await t.rejects(setUp({ configMap: { ...configMap, optional: false } }), /non-existent config key: missing/);
 });
 
+t.test(
+  "a file belongs to its item's user, or else to the volume's",
+  { skip: process.getuid() !== 0 && 'needs root' },
+  async (t) => {
+    async function owners(source: object, spec: object = {}) {
+      const { path } = await setUp(source, {}, spec);
+      const names = readdirSync(join(path, '..data')).sort();
+      return names
+        .map((name) => statSync(join(path, name)))
+        .map(({ uid, mode }) => `${uid} ${(mode & 0o777).toString(8)}`);
+    }
+    const twice = (item: object) => [
+      { ...item, path: 'a' },
+      { ...item, path: 'b', user: 0 },
+      { ...item, path: 'c', user: 8 },
+    ];
+    const configMap = { name: 'm', items: twice({ key: 'a' }) };
+    const secret = { name: 's', secretName: 's', items: twice({ key: 'b' }) };
+    const downwardAPI = { items: twice({ fieldRef: { fieldPath: 'metadata.name' } }) };
+    for (const [kind, source] of Object.entries({ configMap, secret, downwardAPI })) {
+      const expected = ['7 644', '0 644', '8 644'];
+      t.same(await owners({ [kind]: { ...source, defaultUser: 7 } }), expected, kind);
+      t.same(await owners({ projected: { defaultUser: 7, sources: [{ [kind]: source }] } }), expected, kind);
+    }
+    t.same(await owners({ configMap: { name: 'm', defaultUser: 7 } }), ['7 644', '7 644']);
+
+    const sources = twice({}).map((serviceAccountToken) => ({ serviceAccountToken }));
+    const asUser = { containers: [{ name: 'c' }], securityContext: { runAsUser: 9 } };
+    t.same(await owners({ projected: { sources } }), ['0 644', '0 600', '8 600']);
+    t.same(await owners({ projected: { sources } }, asUser), ['9 600', '0 600', '8 600']);
+    t.same(await owners({ projected: { sources, defaultUser: 7 } }, asUser), ['7 600', '0 600', '8 600']);
+  },
+);
+
+t.test('an emptyDir has its mode', async (t) => {
+  const modeOf = async (emptyDir: object) => statSync((await setUp({ emptyDir })).path).mode & 0o7777;
+  t.equal(await modeOf({}), 0o777);
+  for (const mode of [0, 0o750, 0o1777]) t.equal(await modeOf({ mode }), mode);
+});
+
 t.test('a claim is used only in its volumeMode', async (t) => {
   const use = (volumeMode: string, field: string, list = 'containers') =>
     setUp(

@@ -96,7 +96,8 @@ t.test('mounts that cannot be written anywhere below', async (t) => {
 });
 
 t.test('files of the pod itself', async (t) => {
-  const volume = (source: object) => create('pods', withSpec({ volumes: [{ name: 'v', ...source }] }));
+  const volume = (source: object) =>
+    create('pods', withSpec({ serviceAccountName: 'a', volumes: [{ name: 'v', ...source }] }));
   const path = 'a';
   const projected = (...sources: object[]) => volume({ projected: { sources } });
   const item = { name: 'c', items: [{ key: 'k', path }] };
@@ -328,4 +329,25 @@ t.test('resizing', async (t) => {
   ]);
   const windows = withSpec({ os: { name: 'windows' } });
   t.same(resize(windows, windows), ['[]: Forbidden: windows pods cannot be resized']);
+});
+
+t.test("the owners of a volume's files, and the mode of an emptyDir", async (t) => {
+  const fields = (source: object) =>
+    create('pods', withSpec({ serviceAccountName: 'a', volumes: [{ name: 'v', ...source }] })).map((clause) =>
+      clause.split(': ')[0].slice(16),
+    );
+  const items = [{ key: 'a', path: 'a', user: -1 }];
+  const downwardAPI = { defaultUser: -1, items: [{ path: 'a', user: -1, fieldRef: { fieldPath: 'metadata.name' } }] };
+  const projected = { defaultUser: 2 ** 31, sources: [{ serviceAccountToken: { path: 'a', user: -1 } }] };
+  t.same(fields({ secret: { secretName: 's', defaultUser: -1, items } }), [
+    'secret.defaultUser',
+    'secret.items[0].user',
+  ]);
+  t.same(fields({ configMap: { name: 'm', defaultUser: -1 } }), ['configMap.defaultUser']);
+  t.same(fields({ downwardAPI }), ['downwardAPI.defaultUser', 'downwardAPI.user']);
+  t.same(fields({ projected }), ['projected.defaultUser', 'projected.sources[0].serviceAccountToken.user']);
+  t.same(fields({ emptyDir: { mode: 0o1777 } }), []);
+  t.same(create('pods', withSpec({ volumes: [{ name: 'v', emptyDir: { mode: 0o2000 } }] })), [
+    'spec.volumes[0].emptyDir.mode: Invalid value: 1024: must be a number between 0 and 01777 (octal), both inclusive',
+  ]);
 });

@@ -20,8 +20,8 @@ import {
   required,
   validateChoice,
 } from '../field-error.ts';
+import { validateId } from './ids.ts';
 import { validateAnnotationUpdate } from './pod-annotations.ts';
-import { validateId } from './security-context.ts';
 
 const systemConditions = new Set(['PodScheduled', 'Ready', 'Initialized']);
 

@@ -1,4 +1,3 @@
-import { inclusiveRange } from '../../../apimachinery/name-syntax.ts';
 import type {
   AppArmorProfile,
   PodSecurityContext,
@@ -7,16 +6,11 @@ import type {
   SecurityContext,
 } from '../../../apimachinery/types/core-v1.ts';
 import { duplicate, type Errors, forbidden, invalid, notSupported, required, tooLong } from '../field-error.ts';
+import { validateId } from './ids.ts';
 import { validateLocalPath } from './volumes.ts';
 import { validateWindowsOptions } from './windows.ts';
 
 /** Validates the security contexts of a pod and its containers: users, profiles and sysctls. */
-
-const userIdMessage = inclusiveRange(0, 2_147_483_647);
-
-export function validateId(id: number | undefined, field: string, errors: Errors): void {
-  if (id !== undefined && (id < 0 || id > 0x7fffffff)) invalid(errors, field, id, userIdMessage);
-}
 
 /** Order as the refusal lists them. */
 const profileTypes = ['Localhost', 'RuntimeDefault', 'Unconfined'];

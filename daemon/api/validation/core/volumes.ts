@@ -12,9 +12,8 @@ import {
 } from '../field-error.ts';
 import { validateClaimTemplate } from './claim-spec.ts';
 import { validateFieldSelector, validateResourceFieldSelector, volumeFieldPaths } from './env.ts';
+import { validateId } from './ids.ts';
 import { validateNetworkDisk } from './network-disks.ts';
-
-const modeMessage = 'must be a number between 0 and 0777 (octal), both inclusive';
 
 const hostPathTypes = [
   '',
@@ -45,8 +44,16 @@ function validateFilePath(path: string, field: string, errors: Errors): void {
   }
 }
 
-function validateMode(mode: number | undefined, field: string, errors: Errors): void {
-  if (mode !== undefined && (mode < 0 || mode > 0o777)) invalid(errors, field, mode, modeMessage);
+function validateMode(mode: number | undefined, field: string, errors: Errors, most = 0o777): void {
+  if (mode === undefined || (mode >= 0 && mode <= most)) return;
+  invalid(errors, field, mode, `must be a number between 0 and 0${most.toString(8)} (octal), both inclusive`);
+}
+
+type FileDefaults = Pick<ProjectedVolumeSource, 'defaultMode' | 'defaultUser'>;
+
+function validateFileDefaults(source: FileDefaults | undefined, field: string, errors: Errors): void {
+  validateMode(source?.defaultMode, `${field}.defaultMode`, errors);
+  validateId(source?.defaultUser, `${field}.defaultUser`, errors);
 }
 
 function validateItems(items: readonly KeyToPath[] | undefined, field: string, errors: Errors): void {
@@ -56,6 +63,7 @@ function validateItems(items: readonly KeyToPath[] | undefined, field: string, e
     if (!item.path) required(errors, `${at}.path`);
     else validateFilePath(item.path, `${at}.path`, errors);
     validateMode(item.mode, `${at}.mode`, errors);
+    validateId(item.user, `${at}.user`, errors);
   }
 }
 
@@ -75,11 +83,12 @@ function validateDownwardItems(items: readonly DownwardItem[] | undefined, at: s
       validateResourceFieldSelector(item.resourceFieldRef, `${at}.resourceFieldRef`, true, errors);
     } else required(errors, at, 'one of fieldRef and resourceFieldRef is required');
     validateMode(item.mode, `${at}.mode`, errors);
+    validateId(item.user, `${at}.user`, errors);
   }
 }
 
 function validateProjected(projected: ProjectedVolumeSource, field: string, errors: Errors): void {
-  validateMode(projected.defaultMode, `${field}.defaultMode`, errors);
+  validateFileDefaults(projected, field, errors);
   const paths = new Set<string>();
   for (const [index, source] of (projected.sources ?? []).entries()) {
     const at = `${field}.sources[${index}]`;
@@ -115,6 +124,7 @@ function validateProjected(projected: ProjectedVolumeSource, field: string, erro
           'may not specify a duration larger than 2^32 seconds',
         );
       }
+      validateId(token.user, `${at}.serviceAccountToken.user`, errors);
       if (!token.path) required(errors, `${field}.path`);
       else validateFilePath(token.path, `${field}.path`, errors);
     }
@@ -147,15 +157,16 @@ const sourceChecks: { [K in keyof Volume]?: (volume: Volume, field: string, erro
     if (emptyDir?.sizeLimit?.startsWith('-')) {
       forbidden(errors, `${field}.sizeLimit`, 'SizeLimit field must be a valid resource quantity');
     }
+    validateMode(emptyDir?.mode, `${field}.mode`, errors, 0o1777);
   },
   secret: ({ secret }, field, errors) => {
     if (!secret?.secretName) required(errors, `${field}.secretName`);
-    validateMode(secret?.defaultMode, `${field}.defaultMode`, errors);
+    validateFileDefaults(secret, field, errors);
     validateItems(secret?.items, field, errors);
   },
   configMap: ({ configMap }, field, errors) => {
     if (!configMap?.name) required(errors, `${field}.name`);
-    validateMode(configMap?.defaultMode, `${field}.defaultMode`, errors);
+    validateFileDefaults(configMap, field, errors);
     validateItems(configMap?.items, field, errors);
   },
   persistentVolumeClaim: ({ persistentVolumeClaim }, field, errors) => {
@@ -167,7 +178,7 @@ const sourceChecks: { [K in keyof Volume]?: (volume: Volume, field: string, erro
     if (!nfs?.path?.startsWith('/')) invalid(errors, `${field}.path`, nfs?.path ?? '', 'must be an absolute path');
   },
   downwardAPI: ({ downwardAPI }, field, errors) => {
-    validateMode(downwardAPI?.defaultMode, `${field}.defaultMode`, errors);
+    validateFileDefaults(downwardAPI, field, errors);
     validateDownwardItems(downwardAPI?.items, field, errors);
   },
   projected: ({ projected }, field, errors) => {
