@@ -13,6 +13,9 @@ const resourcePath =
   /^\/(?:api|apis\/([^/]+))\/([^/]+)\/(namespaces\/\{namespace\}\/)?([^/]+)(?:\/\{name\}(?:\/([^/]+))?)?/;
 const verbOfAction: Readonly<Record<string, string>> = { post: 'create', put: 'update' };
 
+/** The document is of a server with every feature gate on. Balsa serves each subresource that it has facts of. */
+const behindGates = ['/v1/pods/dynamic'];
+
 /** Returns the kinds, verbs and subresources of all resources, by `<group>/<version>/<plural>`. */
 export function resourcesOf(paths: Paths): Record<string, ResourceFacts> {
   const resources: Record<string, ResourceFacts> = {};
@@ -20,6 +23,7 @@ export function resourcesOf(paths: Paths): Record<string, ResourceFacts> {
     const [, group = '', version, namespace, plural, subresource] = resourcePath.exec(path) ?? [];
     if (plural === undefined || plural === 'watch') continue;
     const key = `${group}/${version}/${plural}`;
+    if (behindGates.includes(`${key}/${subresource}`)) continue;
     for (const { 'x-kubernetes-action': action, 'x-kubernetes-group-version-kind': gvk } of Object.values(operations)) {
       if (action === undefined || gvk === undefined) continue;
       const known = resources[key] ?? { kind: '', namespaced: false, verbs: [] };

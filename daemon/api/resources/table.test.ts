@@ -1,5 +1,5 @@
 import t from 'tap';
-import { apiFacts } from '../../apimachinery/codec/schema.ts';
+import { apiFacts, resourceFacts } from '../../apimachinery/codec/schema.ts';
 import { resourceRows } from './table.ts';
 
 /** Groups whose versions beside the stable one are off unless asked for. */
@@ -12,6 +12,16 @@ t.test('every stable kind that can be stored has a row, once', async (t) => {
     .filter(([path, facts]) => stable.test(path.split('/')[1]!) && facts.verbs.includes('update'))
     .map(([path]) => path);
   t.same([...served].sort(), storable.sort());
+});
+
+t.test('a subresource that updates its object has rules of its own', async (t) => {
+  const withoutRules = resourceRows.flatMap(({ handle, subresourceStrategies = {} }) =>
+    Object.entries(resourceFacts(handle.group, handle.version, handle.resource)?.sub ?? {})
+      .filter(([name, { verbs }]) => verbs.includes('update') && !['status', 'scale'].includes(name))
+      .filter(([name]) => !(name in subresourceStrategies))
+      .map(([name]) => `${handle.resource}/${name}`),
+  );
+  t.same(withoutRules, []);
 });
 
 t.test('kinds that share a storage say how they are stored', async (t) => {
