@@ -57,7 +57,13 @@ message Tail {
 `;
 
 const generate = (protoText: string, swaggerText = swagger, version = 'v1.37'): string =>
-  generateApiFacts(t.testdir({ api: { 'openapi-spec': { 'swagger.json': swaggerText } }, staging: { src: { 'k8s.io': { toys: { 'generated.proto': protoText } } } } }), version);
+  generateApiFacts(
+    t.testdir({
+      api: { 'openapi-spec': { 'swagger.json': swaggerText } },
+      staging: { src: { 'k8s.io': { toys: { 'generated.proto': protoText } } } },
+    }),
+    version,
+  );
 
 t.test('schemas are joined with their messages, and resources follow from paths', async (t) => {
   const text = generate(proto);

@@ -59,7 +59,9 @@ export function defaultRoles(tree: string): string[] {
   return files
     .flatMap((file) => readYaml<{ items: (ClusterRole & ClusterRoleBinding)[] }>(tree, join(directory, file)).items)
     .flatMap((object) => {
-      const holders = (object.subjects ?? []).map(({ kind, name }) => `gives ${object.roleRef.name} to ${kind} ${name}`);
+      const holders = (object.subjects ?? []).map(
+        ({ kind, name }) => `gives ${object.roleRef.name} to ${kind} ${name}`,
+      );
       return [...permissionsOf(object), ...holders].map((line) => `${object.metadata.name} ${line}`);
     });
 }
