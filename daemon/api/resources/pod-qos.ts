@@ -1,4 +1,5 @@
 import { parseQuantity, type Quantity } from '../../apimachinery/quantity.ts';
+import { decidesQosClass } from '../../apimachinery/quota-usage.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 
 const qosResources = ['cpu', 'memory'] as const;
@@ -26,7 +27,7 @@ export function podQosClass({ spec }: Pod): 'Guaranteed' | 'Burstable' | 'BestEf
   const requests = new Map<string, Quantity>();
   const limits = new Map<string, Quantity>();
   let everyLimitSet = true;
-  const holders = spec.resources !== undefined ? [spec] : [...spec.containers, ...(spec.initContainers ?? [])];
+  const holders = decidesQosClass(spec.resources) ? [spec] : [...spec.containers, ...(spec.initContainers ?? [])];
   for (const { resources } of holders) {
     addPositive(requests, resources?.requests);
     if (addPositive(limits, resources?.limits) < qosResources.length) everyLimitSet = false;

@@ -3,11 +3,14 @@ import type { Container, Pod, PodCondition, PodStatus } from '../../apimachinery
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { adoptAppArmorAnnotations } from './app-armor.ts';
+import { withPodResources } from './defaults/pod-resources.ts';
 import { podQosClass } from './pod-qos.ts';
 import type { WriteContext } from './resource-descriptor.ts';
 import { keepMetadata, keepSpec, keepStatus, setOrDelete } from './status-separation.ts';
 
 export function preparePodForCreate(pod: Pod, { now, warn }: WriteContext): void {
+  // In place, because the decoder has noted by object which lists were sent empty.
+  if (pod.spec.resources !== undefined) Object.assign(pod.spec.resources, withPodResources(pod.spec).resources);
   const status: PodStatus = { phase: 'Pending', qosClass: podQosClass(pod) };
   if ((pod.spec.schedulingGates?.length ?? 0) > 0) {
     status.conditions = [
@@ -28,6 +31,8 @@ export function preparePodForCreate(pod: Pod, { now, warn }: WriteContext): void
 
 export function preparePodForUpdate(pod: Pod, old: Pod): void {
   keepStatus(pod, old);
+  // A client that is older than the field leaves it out.
+  if (old.spec.resources !== undefined) pod.spec.resources ??= old.spec.resources;
 }
 
 export function preparePodStatusForUpdate(pod: Pod, old: Pod): void {
@@ -81,7 +86,8 @@ export function preparePodResize(pod: Pod, old: Pod): void {
   const { containers, initContainers, resources } = pod.spec;
   pod.spec = { ...old.spec, containers: resized(containers, old.spec.containers) };
   setOrDelete(pod.spec, 'initContainers', initContainers && resized(initContainers, old.spec.initContainers));
-  setOrDelete(pod.spec, 'resources', resources);
+  setOrDelete(pod.spec, 'resources', resources ?? old.spec.resources);
+  pod.spec = withPodResources(pod.spec);
   keepStatus(pod, old);
   keepMetadata(pod, old);
 }

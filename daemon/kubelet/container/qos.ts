@@ -1,4 +1,5 @@
 import { parseQuantity } from '../../apimachinery/quantity.ts';
+import { decidesQosClass } from '../../apimachinery/quota-usage.ts';
 import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { QosClass } from '../../host/cgroup-names.ts';
 
@@ -17,7 +18,7 @@ export function qosClass(pod: Pod): QosClass {
   if (pod.status?.qosClass) return pod.status.qosClass as QosClass;
   const podLevel = pod.spec?.resources;
   const all: readonly Requirements[] =
-    podLevel === undefined
+    podLevel === undefined || !decidesQosClass(podLevel)
       ? [...(pod.spec?.containers ?? []), ...(pod.spec?.initContainers ?? [])]
       : [{ resources: podLevel }];
   let asks = false;

@@ -85,18 +85,6 @@ t.test('a pod', async (t) => {
   t.match(defaulted('podtemplates', { template: hasty }), { template: hasty }, 'a template keeps what it was given');
 });
 
-t.test('a pod with resources of its own', async (t) => {
-  const whole = (resources: object, ...requests: object[]) => {
-    const containers = requests.map((own, index) => ({ name: `c${index}`, resources: { requests: own } }));
-    const { spec } = defaulted('pods', { spec: { resources, containers } }) as { spec: { resources: object } };
-    return spec.resources;
-  };
-  const limits = { cpu: '2', memory: '1Gi' };
-  t.same(whole({ limits }, { cpu: '100m' }, { cpu: '1' }), { limits, requests: { cpu: '1100m', memory: '1Gi' } });
-  t.same(whole({ requests: { cpu: '1' } }, { memory: '1Gi' }), { requests: { cpu: '1' } }, 'no limits');
-  t.same(whole({}, { memory: '1Gi' }), {});
-});
-
 t.test('workloads', async (t) => {
   const template = { spec: { containers: [{ name: 'c', image: 'nginx:1' }] } };
   const defaultTemplate = {

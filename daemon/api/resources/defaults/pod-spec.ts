@@ -1,4 +1,3 @@
-import { containerAmounts, isWholePodAmount } from '../../../apimachinery/quota-usage.ts';
 import type { Container, Pod, PodSpec, PodStatus, PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
 import { defaultContainer, defaultRequestsFromLimits } from './containers.ts';
 import { drop, dropGatedOfPod } from './gated-fields.ts';
@@ -33,26 +32,6 @@ function defaultHostPorts(container: Container): void {
   for (const port of container.ports ?? []) if (port.containerPort) port.hostPort ||= port.containerPort;
 }
 
-const isHugePages = (name: string): boolean => name.startsWith('hugepages-');
-
-/** A pod with limits of its own requests what its containers do together, and where they ask for nothing its limits. */
-function defaultPodResources(spec: PodSpec): void {
-  const { resources } = spec;
-  const { limits = {}, requests = {} } = resources ?? {};
-  if (resources === undefined || Object.keys({ ...limits, ...requests }).length === 0) return;
-  for (const [name, amount] of containerAmounts(spec, 'limits')) {
-    if (isHugePages(name) && requests[name] === undefined) limits[name] ??= String(amount);
-  }
-  if (Object.keys(limits).length === 0) return;
-  for (const [name, amount] of containerAmounts(spec, 'requests')) {
-    // Pages are never shared: what may be used is what is asked for.
-    if (isWholePodAmount(name) && !isHugePages(name)) requests[name] ??= String(amount);
-  }
-  for (const name in limits) if (isWholePodAmount(name)) requests[name] ??= limits[name]!;
-  resources.limits = limits;
-  if (Object.keys(requests).length > 0) resources.requests = requests;
-}
-
 /** The first address stands in both fields, whichever it was written to; the older field counts where they differ. */
 function alignPodIps(status: PodStatus): void {
   const ip = status.podIP || status.podIPs?.[0]?.ip;
@@ -76,7 +55,6 @@ export function defaultPod(pod: Pod): void {
   if (spec.terminationGracePeriodSeconds! < 0) spec.terminationGracePeriodSeconds = 1;
   for (const container of spec.containers) defaultRequestsFromLimits(container);
   for (const container of spec.initContainers ?? []) defaultRequestsFromLimits(container);
-  defaultPodResources(spec);
   spec.enableServiceLinks ??= true;
   if (spec.hostNetwork === true) {
     for (const container of spec.containers) defaultHostPorts(container);

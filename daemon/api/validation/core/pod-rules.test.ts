@@ -320,10 +320,7 @@ t.test('resizing', async (t) => {
   const whole = (resources?: object) => withSpec({ ...(resources && { resources }) });
   const one = { requests: { cpu: '1' } };
   t.same(resize(whole(one), whole({ requests: { cpu: '2' } })), []);
-  t.same(resize(whole(one), whole()), [
-    'spec: Invalid value: "Burstable": Pod QOS Class may not change as a result of resizing',
-    'spec.resources: Forbidden: pod-level resources cannot be removed',
-  ]);
+  t.same(resize(whole(one), whole()), [], 'resources that are left out stay');
   t.same(resize(whole({ requests: { cpu: '1', memory: '1' } }), whole(one)), [
     'spec.resources.requests: Forbidden: pod-level resource requests cannot be removed',
   ]);

@@ -1,5 +1,6 @@
 import { equalJson } from '../../../apimachinery/json-value.ts';
 import type { Container, Pod, ResourceRequirements } from '../../../apimachinery/types/core-v1.ts';
+import { withPodResources } from '../../resources/defaults/pod-resources.ts';
 import { podQosClass } from '../../resources/pod-qos.ts';
 import { type Errors, forbidden, invalid } from '../field-error.ts';
 import { unifiedDiff } from '../unified-diff.ts';
@@ -40,7 +41,9 @@ export function validatePodResize(pod: Pod, old: Pod, errors: Errors): void {
     return;
   }
   validateWholePod(pod, errors);
-  if (podQosClass(pod) !== (old.status?.qosClass ?? podQosClass(old))) {
+  // A pod that was stored before 1.38 keeps the class that the rules of its time gave it.
+  const classes = [old.status?.qosClass, podQosClass({ ...old, spec: withPodResources(old.spec) })];
+  if (!classes.includes(podQosClass(pod))) {
     invalid(errors, 'spec', pod.status?.qosClass, 'Pod QOS Class may not change as a result of resizing');
   }
   const running = old.status?.containerStatuses?.find(({ state }) => state?.running !== undefined);
@@ -81,11 +84,7 @@ function validateWholeResize(
   before: ResourceRequirements | undefined,
   errors: Errors,
 ): void {
-  if (before === undefined && now === undefined) return;
-  if (now === undefined) {
-    forbidden(errors, 'spec.resources', 'pod-level resources cannot be removed');
-    return;
-  }
+  if (now === undefined) return;
   for (const list of ['requests', 'limits'] as const) {
     if (!isRemoved(now[list], before?.[list])) continue;
     forbidden(errors, `spec.resources.${list}`, `pod-level resource ${list} cannot be removed`);
