@@ -62,7 +62,7 @@ function refuseTerminating({ name, target }: Subject, present: ApiObject | undef
 }
 
 /** Kubernetes' words for a field that cannot change: its Status has no reason for that. They choose only a hint. */
-const immutableText = /immutable|Forbidden: |(may not|cannot) change/;
+const immutableText = /immutable|Forbidden: |(may not|cannot) change|once set/;
 
 async function wayOut(api: UndoApi, { subject, earlier, present }: Candidate, error: unknown): Promise<string> {
   const { namespace } = earlier.object.metadata;

@@ -68,20 +68,8 @@ interface AccessSpec {
 function validateReview({ kind = '', metadata, spec }: SubjectAccessReview, namespace?: string): void {
   const errors: Errors = [];
   const { resourceAttributes: wanted, nonResourceAttributes: path } = spec;
-  if (wanted && path)
-    invalidField(
-      errors,
-      'spec.nonResourceAttributes',
-      path,
-      'cannot be specified in combination with resourceAttributes',
-    );
-  if (!wanted && !path)
-    invalidField(
-      errors,
-      'spec.resourceAttributes',
-      null,
-      'exactly one of nonResourceAttributes or resourceAttributes must be specified',
-    );
+  if ((wanted === undefined) === (path === undefined))
+    invalidField(errors, 'spec', path, 'exactly one of nonResourceAttributes or resourceAttributes must be specified');
   if (!kind.startsWith('Self') && !spec.user && !spec.groups)
     invalidField(errors, 'spec.user', '', 'at least one of user or group must be specified');
   if (Object.keys(metadata).some((name) => name !== 'namespace' && name !== 'managedFields')) {

@@ -1,7 +1,7 @@
 import { labelKeyErrors } from '../../apimachinery/label-syntax.ts';
 import { conditionReason } from '../../apimachinery/name-syntax.ts';
 import type { Condition } from '../../apimachinery/types/meta-v1.ts';
-import { duplicate, type Errors, invalid, invalidAll, notSupported, required, tooLong } from './field-error.ts';
+import { duplicate, type Errors, invalid, invalidAll, requireChoice, required, tooLong } from './field-error.ts';
 
 const statuses = ['False', 'True', 'Unknown'];
 const mostReasonLength = 1024;
@@ -13,10 +13,11 @@ export function validateConditions(conditions: readonly Condition[] | undefined,
   for (const [index, condition] of (conditions ?? []).entries()) {
     const at = `${field}[${index}]`;
     const { type = '', status = '', reason = '', message = '', observedGeneration = 0 } = condition;
-    if (seen.has(type)) duplicate(errors, `${at}.type`, type);
+    if (seen.has(type)) duplicate(errors, at, type);
     seen.add(type);
-    invalidAll(errors, `${at}.type`, type, labelKeyErrors(type));
-    if (!statuses.includes(status)) notSupported(errors, `${at}.status`, status, statuses);
+    if (type === '') required(errors, `${at}.type`, 'is required');
+    else invalidAll(errors, `${at}.type`, type, labelKeyErrors(type));
+    requireChoice(status, statuses, `${at}.status`, errors);
     if (observedGeneration < 0) {
       invalid(errors, `${at}.observedGeneration`, observedGeneration, 'must be greater than or equal to zero');
     }

@@ -3,7 +3,7 @@ import { labelKeyErrors, labelValueErrors } from '../../apimachinery/label-synta
 import { asPrefix } from '../../apimachinery/name-syntax.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { ObjectMeta, OwnerReference } from '../../apimachinery/types/meta-v1.ts';
-import { type Errors, forbidden, invalid, invalidAll, tooLong } from './field-error.ts';
+import { type Errors, forbidden, invalid, invalidAll, required, tooLong } from './field-error.ts';
 
 /** All annotations of an object together, in bytes. */
 export const maxAnnotationSize = 256 * 1024;
@@ -41,16 +41,16 @@ export function validateAnnotations(
 function validateOwnerReferences(owners: readonly OwnerReference[], errors: Errors): void {
   const field = 'metadata.ownerReferences';
   let controller = '';
-  // The errors do not give the index of the invalid owner reference.
-  for (const owner of owners) {
-    const version = owner.apiVersion?.split('/') ?? [];
-    if (version.length > 2 || !version.at(-1))
-      invalid(errors, `${field}.apiVersion`, owner.apiVersion ?? '', 'version must not be empty');
-    if (!owner.kind) invalid(errors, `${field}.kind`, owner.kind ?? '', 'must not be empty');
-    if (!owner.name) invalid(errors, `${field}.name`, owner.name ?? '', 'must not be empty');
-    if (!owner.uid) invalid(errors, `${field}.uid`, owner.uid ?? '', 'must not be empty');
+  for (const [index, owner] of owners.entries()) {
+    const at = `${field}[${index}]`;
+    for (const name of ['apiVersion', 'kind', 'name', 'uid'] as const) {
+      if (!owner[name]) required(errors, `${at}.${name}`, 'must not be empty');
+    }
+    if (owner.apiVersion && !/^([^/]*\/)?[^/]+$/.test(owner.apiVersion)) {
+      invalid(errors, `${at}.apiVersion`, owner.apiVersion, 'must be <group>/<version> or <version>');
+    }
     if (owner.apiVersion === 'v1' && owner.kind === 'Event') {
-      invalid(errors, field, owner, '/v1, Kind=Event is disallowed from being an owner');
+      invalid(errors, at, owner, '/v1, Kind=Event is disallowed from being an owner');
     }
     if (owner.controller === true) {
       const name = `${owner.kind}/${owner.name}`;

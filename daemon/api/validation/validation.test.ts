@@ -96,7 +96,7 @@ t.test('pod updates', async (t) => {
   t.equal(refused.length, 1);
   t.match(
     refused[0],
-    'spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)\n',
+    'spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative),`spec.schedulingGates` (only deletions of existing scheduling gates),`spec.nodeSelector` (only additions, and only while the pod has scheduling gates),`spec.affinity.nodeAffinity` (only while the pod has scheduling gates)\n',
   );
   t.match(refused[0], '\n- "NodeName": "a",\n+ "NodeName": "b",\n');
   t.same(update('pods', podSpec(), { spec: { containers: [container, { ...container, name: 'd' }] } }), [
@@ -150,9 +150,7 @@ t.test('workloads', async (t) => {
       { spec: { selector, template, serviceName: 'a' } },
       { spec: { selector, template, serviceName: 'b' } },
     ),
-    [
-      "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden",
-    ],
+    ['spec.serviceName: Invalid value: "b": field is immutable'],
   );
   t.same(create('jobs', { spec: { template } }), [
     'spec.template.spec.restartPolicy: Required value: valid values: "OnFailure", "Never"',
@@ -220,11 +218,11 @@ t.test('services, config, roles, ingress, budgets', async (t) => {
     'data[tls.key]: Required value',
   ]);
   t.same(create('roles', { rules: [{ verbs: [], apiGroups: [''], resources: ['pods'] }] }), [
-    'rules[0].verbs: Required value: verbs must contain at least one value',
+    'rules[0].verbs: Required value',
   ]);
   const binding = (name: string) => ({ roleRef: { kind: 'Role', name } });
   t.same(update('rolebindings', binding('a'), binding('b')), [
-    'roleRef: Invalid value: {"APIGroup":"rbac.authorization.k8s.io","Kind":"Role","Name":"b"}: cannot change roleRef',
+    'roleRef: Invalid value: {"APIGroup":"rbac.authorization.k8s.io","Kind":"Role","Name":"b"}: field is immutable',
   ]);
   t.same(create('ingresses', { spec: {} }), [
     'spec: Invalid value: null: either `defaultBackend` or `rules` must be specified',

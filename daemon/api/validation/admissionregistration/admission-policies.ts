@@ -157,7 +157,7 @@ export function validateMutatingBinding({ spec }: MutatingAdmissionPolicyBinding
 export function validatePolicyBinding({ spec }: ValidatingAdmissionPolicyBinding, errors: Errors): void {
   validateBindingSpec(spec, errors);
   const actions = spec?.validationActions ?? [];
-  if (actions.length === 0) required(errors, 'spec.validationActions', 'at least one validation action is required');
+  if (actions.length === 0) required(errors, 'spec.validationActions');
   refuseRepeated(actions, 'spec.validationActions', errors);
   for (const [index, action] of actions.entries())
     validateChoice(action, ['Audit', 'Deny', 'Warn'], `spec.validationActions[${index}]`, errors);

@@ -1,17 +1,18 @@
-import { equalJson } from '../../../apimachinery/json-value.ts';
 import { dns1123Label } from '../../../apimachinery/name-syntax.ts';
 import type { StatefulSet } from '../../../apimachinery/types/apps-v1.ts';
 import type { PodTemplateSpec } from '../../../apimachinery/types/core-v1.ts';
 import { validateClaimSpec } from '../core/claim-spec.ts';
 import { validatePodAnnotations } from '../core/pod-annotations.ts';
-import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import { type Errors, invalid, invalidAll, notSupported, required } from '../field-error.ts';
 import { validateAnnotations, validateLabels } from '../object-meta.ts';
 import { shownSelector } from '../server-form.ts';
 import {
   forbidDeadline,
   isZero,
+  keepSelector,
   strategyOf,
   validateCount,
+  validateImmutable,
   validateLabelsOf,
   validatePodCount,
   validateSelector,
@@ -94,30 +95,15 @@ function withClaims({ template, volumeClaimTemplates = [] }: StatefulSet['spec']
   return { ...template, spec: { ...spec, volumes: [...claims, ...own] } };
 }
 
-const statefulSetChanges = [
-  'replicas',
-  'ordinals',
-  'template',
-  'updateStrategy',
-  'revisionHistoryLimit',
-  'persistentVolumeClaimRetentionPolicy',
-  'minReadySeconds',
-] as const;
-
 export function validateStatefulSetUpdate(statefulSet: StatefulSet, old: StatefulSet, errors: Errors): void {
   const before: Errors = [];
   validateSpec(old.spec, before, false);
   validateSpec(statefulSet.spec, errors, false, before.length === 0);
-  const rest = (spec: StatefulSet['spec']) =>
-    Object.fromEntries(
-      Object.entries(spec).filter(([name]) => !(statefulSetChanges as readonly string[]).includes(name)),
-    );
-  if (!equalJson(rest(statefulSet.spec), rest(old.spec))) {
-    const names = statefulSetChanges.map((name) => `'${name}'`);
-    forbidden(
-      errors,
-      'spec',
-      `updates to statefulset spec for fields other than ${names.slice(0, -1).join(', ')} and ${names.at(-1)} are forbidden`,
-    );
+
+  const { spec } = statefulSet;
+  keepSelector(spec.selector, old.spec.selector, errors);
+  validateImmutable(spec.volumeClaimTemplates, old.spec.volumeClaimTemplates, 'spec.volumeClaimTemplates', errors);
+  for (const name of ['serviceName', 'podManagementPolicy'] as const) {
+    validateImmutable(spec[name] ?? '', old.spec[name] ?? '', `spec.${name}`, errors);
   }
 }

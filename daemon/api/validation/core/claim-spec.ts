@@ -86,6 +86,6 @@ export function validateAmounts(amounts: Record<string, string> | undefined, fie
   for (const [name, text] of Object.entries(amounts ?? {})) {
     const amount = tryParseQuantity(text);
     if (amount === undefined || amount.sign >= 0) continue;
-    invalid(errors, `${field}[${name}]`, Number(amount.milliValue() / 1000n), 'must be a valid resource quantity');
+    invalid(errors, `${field}[${name}]`, amount.toString(), 'must be a valid resource quantity');
   }
 }

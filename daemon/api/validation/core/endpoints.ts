@@ -109,7 +109,7 @@ export function validateEndpointSlice(slice: EndpointSlice, errors: Errors): voi
   for (const [index, endpoint] of endpoints.entries()) {
     const at = `endpoints[${index}]`;
     const addresses = endpoint.addresses ?? [];
-    if (addresses.length === 0) required(errors, `${at}.addresses`, 'must contain at least 1 address');
+    if (addresses.length === 0) required(errors, `${at}.addresses`);
     else if (addresses.length > mostAddresses) tooMany(errors, `${at}.addresses`, addresses.length, mostAddresses);
     for (const [place, address] of addressTypes.includes(addressType) ? addresses.entries() : []) {
       const field = `${at}.addresses[${place}]`;

@@ -9,6 +9,8 @@ import { shownAddress, shownTaint } from '../server-form.ts';
 import { validateQuantityOf } from './resources.ts';
 import { validateTaintEffect } from './scheduling.ts';
 
+const clearedMessage = 'field cannot be cleared once set';
+
 /** The path is that of upstream, which reports taints below metadata. */
 function validateTaints(taints: NonNullable<Node['spec']['taints']>, errors: Errors): void {
   const seen = new Set<string>();
@@ -55,11 +57,17 @@ export function validateNodeUpdate(node: Node, old: Node, errors: Errors, writer
   const before = old.spec.podCIDRs ?? [];
   const now = node.spec.podCIDRs ?? [];
   const isWidened = writer === rangeAllocator && before.length === 1 && now.length === 2 && now[0] === before[0];
-  if (before.length > 0 && !isWidened && !equalJson(now, before)) {
+  if (before.length > 0 && now.length === 0) invalid(errors, 'spec.podCIDRs', null, clearedMessage);
+  else if (before.length > 0 && !isWidened && !equalJson(now, before)) {
     forbidden(errors, 'spec.podCIDRs', 'node updates may not change podCIDR except from "" to valid');
   }
   if (old.spec.providerID && node.spec.providerID !== old.spec.providerID) {
-    forbidden(errors, 'spec.providerID', 'node updates may not change providerID except from "" to valid');
+    invalid(
+      errors,
+      'spec.providerID',
+      null,
+      node.spec.providerID ? 'field cannot be modified once set' : clearedMessage,
+    );
   }
   if (node.spec.externalID !== old.spec.externalID) forbidden(errors, 'spec.externalID', 'may not be updated');
   // Upstream validates taints twice, and reports each error twice.

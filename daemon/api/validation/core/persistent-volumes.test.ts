@@ -159,7 +159,7 @@ t.test('the status of a claim', async (t) => {
   const whole = { ...created('persistentvolumeclaims', claim()), status } as unknown as PersistentVolumeClaim;
   validatePersistentVolumeClaimStatus(whole, whole, errors);
   t.same(clausesOf(errors), [
-    'status.capacity[storage]: Invalid value: -1073741824: must be a valid resource quantity',
+    'status.capacity[storage]: Invalid value: "-1Gi": must be a valid resource quantity',
     'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "storage"',
     'status.allocatedResourceStatuses: Unsupported value: "cpu": supported values: "ControllerResizeInProgress", "ControllerResizeInfeasible", "NodeResizeInProgress", "NodeResizeInfeasible", "NodeResizePending"',
   ]);

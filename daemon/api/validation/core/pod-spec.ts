@@ -149,6 +149,9 @@ export function validatePodSpec(spec: PodSpec, field: string, isPod: boolean, er
   requireChoice(spec.dnsPolicy, dnsPolicies, `${field}.dnsPolicy`, errors);
   validateLabels(spec.nodeSelector, `${field}.nodeSelector`, errors);
   validatePodSecurityContext(spec, `${field}.securityContext`, errors);
+  if (spec.shareProcessNamespace === true && spec.hostPID === true) {
+    invalid(errors, `${field}.shareProcessNamespace`, true, 'ShareProcessNamespace and HostPID cannot both be enabled');
+  }
   validateAffinity(spec.affinity, `${field}.affinity`, errors);
   validateDns(spec, field, errors);
   for (const [index, gate] of (spec.readinessGates ?? []).entries()) {

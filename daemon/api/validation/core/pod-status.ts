@@ -109,7 +109,8 @@ function validateUser(user: LinuxContainerUser | undefined, { os }: PodSpec, at:
   if (user === undefined) return;
   if (os?.name === 'windows') forbidden(errors, at, 'cannot be set for a windows pod');
   // An image may run as any user that the kernel has, though a pod cannot ask for one so high.
-  if (user.uid < 0 || user.uid > 0xffffffff) validateId(user.uid, `${at}.uid`, errors);
+  if (user.uid < 0 || user.uid > 0xffffffff)
+    invalid(errors, `${at}.uid`, user.uid, 'must be between 0 and 4294967295, inclusive');
   validateId(user.gid, `${at}.gid`, errors);
   for (const [index, id] of (user.supplementalGroups ?? []).entries())
     validateId(id, `${at}.supplementalGroups[${index}]`, errors);
@@ -128,7 +129,7 @@ function validateHealth(
     const isClaimed = claims.some((claim) => name === `claim:${claim.name}${claim.request ? `/${claim.request}` : ''}`);
     if (container !== undefined && !isClaimed && own(requests, name) === undefined) {
       const what = name.startsWith('claim:')
-        ? "claims in a format 'claim:<claimName>/<request>' or 'claim:<claimName>' if request is empty"
+        ? "claims as 'claim:<claimName>/<requestName>' when container.resources.claims[*].request is set or 'claim:<claimName>' when it is empty"
         : 'requests';
       invalid(errors, `${at}.name`, name, `must match one of the container's resource ${what}`);
     }

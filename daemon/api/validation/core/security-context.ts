@@ -93,9 +93,6 @@ export function validatePodSecurityContext(spec: PodSpec, field: string, errors:
   for (const [index, group] of (context.supplementalGroups ?? []).entries()) {
     validateId(group, `${field}.supplementalGroups[${index}]`, errors);
   }
-  if (spec.shareProcessNamespace === true && spec.hostPID === true) {
-    invalid(errors, `${field}.shareProcessNamespace`, true, 'ShareProcessNamespace and HostPID cannot both be enabled');
-  }
   validateSysctls(spec, context.sysctls, `${field}.sysctls`, errors);
   for (const [name, supported] of Object.entries(podPolicies)) {
     const policy = context[name as keyof typeof podPolicies];

@@ -68,7 +68,7 @@ function validatePolicyPort({ port, endPort, protocol }: NetworkPolicyPort, fiel
   } else if (port !== undefined) {
     if (!validPort(port)) invalid(errors, `${field}.port`, port, portMessage);
     if (endPort !== undefined && endPort < port) {
-      invalid(errors, `${field}.endPort`, port, 'must be greater than or equal to `port`');
+      invalid(errors, `${field}.endPort`, endPort, 'must be greater than or equal to `port`');
     }
     if (endPort !== undefined && !validPort(endPort)) invalid(errors, `${field}.endPort`, endPort, portMessage);
   } else if (endPort !== undefined)

@@ -7,7 +7,15 @@ import type {
   Role,
   RoleBinding,
 } from '../../../apimachinery/types/rbac-v1.ts';
-import { type Errors, invalid, invalidAll, notSupported, required, validateRequired } from '../field-error.ts';
+import {
+  type Errors,
+  immutableMessage,
+  invalid,
+  invalidAll,
+  notSupported,
+  required,
+  validateRequired,
+} from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
 import { shownRole } from '../server-form.ts';
 
@@ -15,7 +23,7 @@ const rbacGroup = 'rbac.authorization.k8s.io';
 
 function validateRule(rule: PolicyRule, namespaced: boolean, at: string, errors: Errors): void {
   const { verbs = [], nonResourceURLs = [], apiGroups = [], resources = [], resourceNames = [] } = rule;
-  if (verbs.length === 0) required(errors, `${at}.verbs`, 'verbs must contain at least one value');
+  if (verbs.length === 0) required(errors, `${at}.verbs`);
   if (nonResourceURLs.length > 0) {
     if (namespaced)
       invalid(errors, `${at}.nonResourceURLs`, nonResourceURLs, 'namespaced rules cannot apply to non-resource URLs');
@@ -84,7 +92,7 @@ function keepRoleRef(
   errors: Errors,
 ): void {
   if (!equalJson(binding.roleRef, old.roleRef)) {
-    invalid(errors, 'roleRef', shownRole(binding.roleRef), 'cannot change roleRef');
+    invalid(errors, 'roleRef', shownRole(binding.roleRef), immutableMessage);
   }
 }
 

@@ -25,6 +25,7 @@ import {
   required,
   tooLong,
   validateOptional,
+  validateRequired,
 } from '../field-error.ts';
 import { validateLabelSelector } from '../label-selector.ts';
 
@@ -145,11 +146,8 @@ export function validateCsiDriver({ spec }: CSIDriver, errors: Errors): void {
 
 export function validateCsiDriverUpdate(now: CSIDriver, old: CSIDriver, errors: Errors): void {
   validateCsiDriver(now, errors);
-  for (const [name, field] of [
-    ['attachRequired', 'spec.attachedRequired'],
-    ['volumeLifecycleModes', 'spec.volumeLifecycleModes'],
-  ] as const) {
-    if (!equalJson(now.spec[name], old.spec[name])) invalid(errors, field, now.spec[name], immutableMessage);
+  for (const name of ['attachRequired', 'volumeLifecycleModes'] as const) {
+    if (!equalJson(now.spec[name], old.spec[name])) invalid(errors, `spec.${name}`, now.spec[name], immutableMessage);
   }
 }
 
@@ -196,7 +194,7 @@ export function validateCsiNodeUpdate(now: CSINode, old: CSINode, errors: Errors
 export function validateStorageCapacity(object: CSIStorageCapacity, errors: Errors): void {
   const { nodeTopology, storageClassName = '', capacity } = object;
   validateLabelSelector(nodeTopology, 'nodeTopology', errors);
-  invalidAll(errors, 'storageClassName', storageClassName, dns1123Subdomain(storageClassName));
+  validateRequired(storageClassName, dns1123Subdomain, 'storageClassName', errors);
   if (capacity !== undefined) validateNonNegativeQuantity(capacity, 'capacity', errors);
 }
 
@@ -242,7 +240,7 @@ export function validateVolumeAttachmentStatus(
   for (const name of ['attachError', 'detachError'] as const) {
     const { message = '', errorCode = 0 } = status?.[name] ?? {};
     // Upstream names another limit than it has.
-    if (Buffer.byteLength(message) > 1024) tooLong(errors, `status.${name}.message`, mostParametersSize);
+    if (Buffer.byteLength(message) > 1024) tooLong(errors, `status.${name}.message`, 1024);
     if (errorCode < 0) invalid(errors, `status.${name}.errorCode`, errorCode, inclusiveRange(0, 0x7fffffff));
   }
 }
