@@ -1,5 +1,6 @@
 // What a job needs, and neither Debian nor conda-forge has. A job that lacks something is not run.
 import { isInstalled } from '../../daemon/lib/program-path.ts';
+import { findProgram } from '../../test/rigs/differential/programs.ts';
 import { rigs } from '../../test/rigs/table.ts';
 import type { Job } from './jobs.ts';
 
@@ -13,9 +14,11 @@ const variables: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function missingFor({ rig, files }: Job): string[] {
-  const programs = rigs.find(({ name }) => name === rig?.[0])?.needs ?? [];
+  const [rigName, ...args] = rig ?? [];
+  const { needs = [], needsKubernetes } = rigs.find(({ name }) => name === rigName) ?? {};
   return [
-    ...programs.filter((program) => !isInstalled(program)),
+    ...needs.filter((program) => !isInstalled(program)),
+    ...(needsKubernetes?.(args) ?? []).filter((program) => findProgram(program) === undefined),
     ...files.flatMap((file) => variables.get(file) ?? []).filter((name) => !process.env[name]),
   ];
 }

@@ -14,7 +14,7 @@ export const paths = {
   unit: [
     ...['daemon/', 'ctl/', 'sdk/', 'console/', 'scripts/'],
     ...below('test', 'bench/ docs/ fields/ rigs/e2e/ rigs/mistakes/ rigs/simulation/short.'),
-    'test/rigs/bad-reports/',
+    ...below('test/rigs', 'bad-reports/ differential/programs.'),
   ],
   /** The one test of `npm test` with real pods. */
   tour: ['test/integration/installation/tour.'],

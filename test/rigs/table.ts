@@ -27,6 +27,8 @@ export interface Rig {
   readonly fullRun: readonly (readonly string[])[];
   /** Programs that must be on the PATH, and that neither Debian 12 nor conda-forge has in a version that will do. */
   readonly needs?: readonly string[];
+  /** The programs of the Kubernetes release that Balsa follows, which a job with these arguments needs. */
+  readonly needsKubernetes?: (args: readonly string[]) => readonly string[];
   /** Debian's packages, which are installed on the host before the rig starts. */
   readonly packages?: readonly string[];
   readonly options: Options;
@@ -47,6 +49,7 @@ const goClient = {
 };
 const otherRuntime = {
   file: 'runtimes/rig.ts',
+  needsKubernetes: () => ['kubelet'],
   subjects: ['kubelet'],
   fullRun: [[]],
   words: '[<pattern of parts> [<pattern of pods or nodes>]]',
@@ -133,6 +136,10 @@ const rows = {
     summary: "Balsa and Kubernetes' own programs on the same input",
     subjects: ['api', 'conformance', 'kubelet', 'network'],
     fullRun: ['api', 'node', 'node-volumes', 'node-cgroup2', 'proxy'].map((part) => [part, '--no-recording']),
+    needsKubernetes: ([part]) =>
+      part === 'api'
+        ? ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl']
+        : [part === 'proxy' ? 'kube-proxy' : 'kubelet'],
     words: '[<part> [<pattern>]]',
     options: { seed, 'no-recording': flag('leave the recordings that CI replays as they are') },
   },

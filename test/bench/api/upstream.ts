@@ -26,7 +26,7 @@ const deletable = sized(30_000, 1000);
 
 /**
  * Requests per second of kube-apiserver by title, on an etcd that is spared its fsync. It has ended when this returns. Empty where it
- * cannot be installed, or with `BALSA_BENCH_ORIGINAL=no`.
+ * is missing, or with `BALSA_BENCH_ORIGINAL=no`.
  */
 export async function measureUpstream(
   bench: BenchServer,

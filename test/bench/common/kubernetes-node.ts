@@ -1,19 +1,14 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { cached } from '../../../scripts/lib/cache.ts';
-import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { unpackPackages } from '../../../scripts/lib/debian.ts';
 import type { TestNode } from '../../harness/test-node.ts';
-import { originalVersion } from '../../rigs/differential/programs.ts';
+import { programPath } from '../../rigs/differential/programs.ts';
 import { type ServerProcess, startServer, versionOf } from './processes.ts';
 import type { Server } from './testbed.ts';
 
 /** High enough never to hold a request back. */
 export const noRateLimit = 5000;
-
-/** Fetches both if they are not in the cache. */
-export const nodeProgram = (name: 'kubelet' | 'kube-proxy'): string =>
-  join(condaEnvironment([`kubernetes-node=${originalVersion}`]), 'bin', name);
 
 /** Returns a directory with Debian 13's `nft`, so that kube-proxy, which runs it for each change, is not held back by an old one. */
 function currentNftDirectory(): string {
@@ -27,10 +22,10 @@ function currentNftDirectory(): string {
   });
 }
 
-/** Fetches the kubelet, kube-proxy and its `nft`, puts that on PATH, and returns their versions. */
+/** Fetches kube-proxy's `nft`, puts it on PATH, and returns its version and the kubelet's. */
 export function prepareKubernetesNode(): string {
   process.env['PATH'] = `${currentNftDirectory()}:${process.env['PATH']}`;
-  return `Kubernetes ${versionOf(nodeProgram('kubelet'))}, nft ${versionOf('nft')}`;
+  return `Kubernetes ${versionOf(programPath('kubelet'))}, nft ${versionOf('nft')}`;
 }
 
 /** Runs a program in the host's network namespace, with `config` as its configuration file. It ends with the host. */
@@ -46,6 +41,7 @@ export function startKubeProxy(
   host: TestNode,
   server: Pick<Server, 'kubeconfig'>,
   settings: object = {},
+  program = programPath('kube-proxy'),
 ): Promise<ServerProcess> {
   const config = {
     apiVersion: 'kubeproxy.config.k8s.io/v1alpha1',
@@ -61,5 +57,5 @@ export function startKubeProxy(
     oomScoreAdj: 0,
     ...settings,
   };
-  return startOn(host, nodeProgram('kube-proxy'), JSON.stringify(config));
+  return startOn(host, program, JSON.stringify(config));
 }

@@ -25,8 +25,9 @@ import { writeCniConfig } from '../../../daemon/network/cni-config.ts';
 import { otherRuntime } from '../../harness/other-runtime.ts';
 import { destroyCgroups } from '../../harness/own-cgroups.ts';
 import type { TestNode } from '../../harness/test-node.ts';
+import { programPath } from '../../rigs/differential/programs.ts';
 import type { Scope } from '../common/clean-up.ts';
-import { nodeProgram, noRateLimit, startKubeProxy, startOn } from '../common/kubernetes-node.ts';
+import { noRateLimit, startKubeProxy, startOn } from '../common/kubernetes-node.ts';
 import type { ServerProcess } from '../common/processes.ts';
 import type { Server } from '../common/testbed.ts';
 
@@ -109,6 +110,7 @@ export async function startKubelet(
   socket: string,
   settings: object = {},
   flags: readonly string[] = [],
+  program = programPath('kubelet'),
 ): Promise<ServerProcess> {
   const config = {
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
@@ -124,6 +126,7 @@ export async function startKubelet(
     volumePluginDir: join(host.dataDir, 'flex'),
     oomScoreAdj: 0,
     failSwapOn: false,
+    failCgroupV1: false,
     // On a full disk it would evict the pods or delete their image.
     evictionHard: { 'memory.available': '100Mi' },
     imageGCHighThresholdPercent: 100,
@@ -131,7 +134,7 @@ export async function startKubelet(
   };
   const kubelet = await startOn(
     host,
-    nodeProgram('kubelet'),
+    program,
     JSON.stringify(config),
     `--kubeconfig=${server.kubeconfig}`,
     `--hostname-override=${host.name}`,

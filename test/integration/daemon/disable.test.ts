@@ -9,6 +9,7 @@ import { startServer } from '../../bench/common/processes.ts';
 import { fetched } from '../../harness/fetched-programs.ts';
 import { claim, daemonSet, demoPod, object, service, shell } from '../../harness/manifests.ts';
 import { createTestNode, eventually, requireRoot } from '../../harness/test-node.ts';
+import { programOfAnyRelease } from '../../rigs/differential/programs.ts';
 import { demoChart, helmDirectory } from '../helm/charts.ts';
 
 requireRoot();
@@ -108,7 +109,7 @@ await t.test('a DaemonSet installs the network', async (t) => {
 
 await t.test('kube-proxy serves Services, also at the address that the DNS had', async (t) => {
   await t.rejects(curl('http://10.96.0.10:8000'), /curl: \((7|28)\)/);
-  const proxy = await startKubeProxy(node, node);
+  const proxy = await startKubeProxy(node, node, {}, programOfAnyRelease('kube-proxy'));
   t.teardown(() => proxy.stop());
   await eventuallyMatches(t, () => curl('http://10.96.0.10:8000'), /served/);
   t.match(await node.kubectl(['get', 'service', 'web']), /<pending>/, 'left to another load balancer');

@@ -23,14 +23,13 @@ const settle = () => delay(500);
 
 /** Gives the same claims to our scheduler on our API and to kube-scheduler on kube-apiserver, and records the latter's allocations. */
 export const compareAllocations: Part = ({ withPair, only, directory }) =>
-  withPair({ flags: { 'runtime-config': 'resource.k8s.io/v1alpha3=true' } }, async ({ balsa, original, report }) => {
+  withPair({}, async ({ balsa, original, report }) => {
     const clients = [balsa, original].map(({ api, ca, admin }) =>
       createHttpsClient({ servers: [api.url], tls: { ca, ...admin } }),
     );
     const kubeconfig = join(directory, 'kubeconfig');
     writeFileSync(kubeconfig, readFileSync(balsa.kubeconfig, 'utf8').replace(balsa.api.url, original.api.url));
-    const gates = '--feature-gates=DRAPartitionableDevices=true,DRADeviceTaints=true';
-    const args = [`--kubeconfig=${kubeconfig}`, '--secure-port=0', '--leader-elect=false', gates];
+    const args = [`--kubeconfig=${kubeconfig}`, '--secure-port=0', '--leader-elect=false'];
     for (const client of clients) await createScenarioNodes(client);
     const theirs = startProgram('kube-scheduler', args, directory);
     const logger = createLogger('scheduler', 'error');

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { comparable, differencesOf, settledValue, valueDifferences } from './differences.ts';
-import { mutatingPolicyFlags } from './kube-apiserver.ts';
 import type { Part } from './pair.ts';
 import { playScripts } from './scripts.ts';
 import { audited } from './surveys/auditing.ts';
@@ -10,8 +9,7 @@ const ofConnection = ['date', 'connection', 'keep-alive', 'content-length', 'tra
 
 function view(key: string, value: Answer['body']): unknown {
   if (ofConnection.includes(key) || key === 'warning') return undefined;
-  if (key === 'requestURI') return value.replace(/(continue|resourceVersion)=[^&]*/g, '$1').replace('v1beta1', 'v1');
-  if (key === 'apiVersion' && value === 'v1beta1') return 'v1';
+  if (key === 'requestURI') return value.replace(/(continue|resourceVersion)=[^&]*/g, '$1');
   // A message lists its causes in an order of chance; the scripts compare those.
   return value?.details?.causes || /: echo /.test(value?.message) ? { ...value, message: '', details: {} } : value;
 }
@@ -19,7 +17,7 @@ function view(key: string, value: Answer['body']): unknown {
 /** What all the scripts leave in the audit logs, and the headers of their answers. */
 export const compareAudit: Part = ({ withPair, only, directory }) => {
   const { settings, flags, events } = audited(directory, { rules: [{ level: 'RequestResponse', users: ['admin'] }] });
-  return withPair({ settings, flags: { ...mutatingPolicyFlags, ...flags } }, async (pair) => {
+  return withPair({ settings, flags }, async (pair) => {
     const played = await playScripts(pair, only);
     await delay(200);
     const recorded = events();

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { startHollowKubelets } from '../../../daemon/node/testing/in-process-cluster.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { eventually } from '../../harness/test-node.ts';
 import type { Pair } from './pair.ts';
 import { programPath, startProgram } from './programs.ts';
@@ -65,7 +66,8 @@ export async function runControlPlane({ balsa, report }: Pair): Promise<void> {
   const run = async (command: string, prints: RegExp) => {
     const [name = '', ...args] = command.split(' ');
     const options = { cwd: directory, timeout: 120_000, env: { HOME: directory, KUBECONFIG: balsa.kubeconfig } };
-    const { stdout } = await promisify(execFile)(programPath(name), ['--namespace=tour', ...args], options);
+    const program = name === 'helm' ? join(fetched.helm(), name) : programPath(name);
+    const { stdout } = await promisify(execFile)(program, ['--namespace=tour', ...args], options);
     if (!prints.test(stdout)) throw new Error(`printed ${stdout}`);
     return true;
   };

@@ -31,6 +31,12 @@ const newer: readonly KnownDifference[] = [
     title: /^standards/,
     line: /^missing warning .*baseline:latest\S+ procMount/,
   },
+  { why: 'words for a review without attributes', line: /exactly one of nonResourceAttributes|in combination with/ },
+  {
+    why: "a pod's own requests are completed after those of its containers",
+    title: /^quotas: .*resources: \{limits/,
+    line: /maximum cpu usage per Pod/,
+  },
   { why: 'stored versions', line: /storageVersionHash/ },
   { why: 'rules for restarting containers', title: /restartPolicyRules/, line: any },
   { why: 'resizing whole pods', title: /^update\/resize .*spec\.resources/, line: any },

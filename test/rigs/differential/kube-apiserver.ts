@@ -7,28 +7,6 @@ import { freePorts } from '../../harness/debian-etcd.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { startProgram } from './programs.ts';
 
-/** Features that 1.34 has, but off, and that Balsa serves. */
-const featureGates = [
-  'ClearingNominatedNodeNameAfterBinding',
-  'ContainerRestartRules',
-
-  'DeploymentReplicaSetTerminatingReplicas',
-  'DRAConsumableCapacity',
-  'DRADeviceBindingConditions',
-  'DRADeviceTaints',
-  'DRAExtendedResource',
-  'DRAPartitionableDevices',
-  'EnvFiles',
-  'HostnameOverride',
-  'HPAConfigurableTolerance',
-  'ImageVolume',
-  'MutableCSINodeAllocatableCount',
-  'PodTopologyLabelsAdmission',
-  'RelaxedServiceNameValidation',
-  'ResourceHealthStatus',
-  'StrictIPCIDRValidation',
-];
-
 export interface KubeApiserver {
   /** The server it stands beside, with its address instead: the same certificates are good for both. */
   readonly server: TestingServer;
@@ -37,12 +15,6 @@ export interface KubeApiserver {
 
 /** By their names without dashes. */
 export type Flags = Readonly<Record<string, string | number | boolean>>;
-
-/** The original has them in v1beta1, which Balsa does not serve. */
-export const mutatingPolicyFlags: Flags = {
-  'feature-gates': [...featureGates, 'MutatingAdmissionPolicy'].map((gate) => `${gate}=true`).join(),
-  'runtime-config': 'admissionregistration.k8s.io/v1beta1=true',
-};
 
 /** Kubernetes' own API server, ready, set up as `beside` is but for `more`. `etcd`: `host:port`. */
 export async function startKubeApiserver(
@@ -73,7 +45,6 @@ export async function startKubeApiserver(
     'authorization-mode': 'Node,RBAC',
     'enable-admission-plugins': 'NodeRestriction',
     'allow-privileged': true,
-    'feature-gates': featureGates.map((gate) => `${gate}=true`).join(),
     ...more,
   };
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);

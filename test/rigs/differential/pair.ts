@@ -57,8 +57,7 @@ export async function startPair({ flags, ...own }: Setup, report: Report): Promi
   const send: Pair['send'] = (request) => {
     const ask = (side: 0 | 1) => {
       const { method, path, body, headers } = typeof request === 'function' ? request(side) : request;
-      const own = side === 0 ? path : path.replace('/v1/mutatingadmissionpolic', '/v1beta1/mutatingadmissionpolic');
-      const answer = clients[side].send(method, own, body, { 'user-agent': 'test', ...headers });
+      const answer = clients[side].send(method, path, body, { 'user-agent': 'test', ...headers });
       // The original closes the connection when its code panics.
       return answer.catch((error: Error): Answer => ({ code: 599, headers: {}, text: error.message, body: undefined }));
     };

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
+import { fetched } from '../../harness/fetched-programs.ts';
 import { enterPrivateNetwork } from '../../harness/private-network.ts';
 import { choose, optionsOf } from '../program.ts';
 import { compareAllocations } from './allocations.ts';
@@ -15,8 +15,7 @@ import { runControlPlane } from './control-plane.ts';
 import { compareFields } from './fields.ts';
 import { compareHandover } from './handover.ts';
 import { compareHistories } from './histories.ts';
-import { mutatingPolicyFlags } from './kube-apiserver.ts';
-import { type Pair, type Part, type Setup, startPair } from './pair.ts';
+import { type Pair, type Part, startPair } from './pair.ts';
 import { programPath } from './programs.ts';
 import { recordInCopy } from './recordings.ts';
 import { Report } from './report.ts';
@@ -25,13 +24,13 @@ import { compareScripts } from './scripts.ts';
 import { compareSurveys } from './surveys.ts';
 
 const onPair =
-  (compare: (pair: Pair, only: RegExp) => Promise<void>, setup: Setup = {}): Part =>
+  (compare: (pair: Pair, only: RegExp) => Promise<void>): Part =>
   ({ withPair, only }) =>
-    withPair(setup, (pair) => compare(pair, only));
+    withPair({}, (pair) => compare(pair, only));
 
 const parts: Readonly<Record<string, Part>> = {
   catalogue: onPair(compareCatalogue),
-  scripts: onPair(compareScripts, { flags: mutatingPolicyFlags }),
+  scripts: onPair(compareScripts),
   audit: compareAudit,
   surveys: compareSurveys,
   handover: compareHandover,
@@ -67,7 +66,6 @@ choose([wanted], ['api', ...Object.keys({ ...parts, ...nodeParts })]);
 if (options['no-recording']) recordInCopy(`build/differential/${wanted}`);
 
 if (wanted in nodeParts) {
-  nodeProgram('kubelet');
   const inRoot = { cwd: join(import.meta.dirname, '../../..'), stdio: 'inherit' } as const;
   const runs = nodeParts[wanted]!.map((args) => spawnSync(process.execPath, [...process.execArgv, ...args], inRoot));
   process.exit(runs.every(({ status }) => status === 0) ? 0 : 1);
@@ -75,6 +73,7 @@ if (wanted in nodeParts) {
 
 // Objects name addresses that are made up, which servers and kubelets may call: all runs again where there is only loopback.
 programPath('kube-apiserver');
+if (['api', 'control-plane'].includes(wanted)) fetched.helm();
 enterPrivateNetwork(import.meta.url);
 
 for (const name of wanted === 'api' ? Object.keys(parts) : [wanted]) {

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { hasCgroup2 } from '../../../daemon/kubelet/runtime/containerd/config.ts';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { runTestProcess } from '../../../scripts/test/test-process.ts';
-import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
 import { versionOf } from '../../bench/common/processes.ts';
 import { addDockerToPath } from '../../harness/docker-programs.ts';
 import { otherRuntimes } from '../../harness/other-runtime.ts';
+import { programPath } from '../differential/programs.ts';
 import { optionsOf, refuse } from '../program.ts';
 import { leftOutOn } from './left-out.ts';
 import { onOwnHost } from './own-host.ts';
@@ -60,8 +60,7 @@ async function runTestFile(file: string): Promise<boolean> {
 /** What the real kubelet does on this runtime is recorded at the first run. User-mode Linux keeps nothing. */
 async function runComparison(program: string, recording: string): Promise<boolean> {
   const isRecorded = !options.record && existsSync(join(recordings, `${recording}.jsonl`));
-  // The host of its own has no way out.
-  if (!isRecorded) nodeProgram('kubelet');
+  if (!isRecorded) programPath('kubelet');
   mkdirSync(recordings, { recursive: true });
   const command = [`test/rigs/differential/node/${program}`, ...(isRecorded ? ['--only=balsa'] : []), ...only];
   return options.systemd ? succeeds([...inMachine, ...command]) : onOwnHost([...node, ...command], succeeds);

@@ -6,13 +6,12 @@ import { eventuallySucceeds } from '../../../daemon/lib/testing/eventually.ts';
 import { condaEnvironment } from '../../../scripts/lib/conda.ts';
 import { projectRoot } from '../../../scripts/lib/project-files.ts';
 import { apiserverEtcd } from '../../bench/common/apiserver-etcd.ts';
-import { nodeProgram } from '../../bench/common/kubernetes-node.ts';
 import { kubeletSysctls } from '../../bench/common/testbed.ts';
 import type { Application } from '../../harness/applications/application.ts';
 import { readerRole } from '../../harness/applications/web.ts';
 import { sh } from '../../harness/commands.ts';
 import { shippedPrograms } from '../../harness/machines/storage-machine.ts';
-import { originalVersion, programPath } from '../differential/programs.ts';
+import { programOfAnyRelease, versionOfKubernetes } from '../differential/programs.ts';
 import type { Cluster } from './cluster.ts';
 import { claimSize } from './manifests.ts';
 import type { Host, YearSite } from './site.ts';
@@ -24,10 +23,9 @@ const kubeconfig = `--kubeconfig=${pki}/super-admin.conf`;
 /** Call it while the host's network is in reach. */
 export const kubernetesPrograms = (): string[] => [
   apiserverEtcd(),
-  ...['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'].map(programPath),
-  nodeProgram('kubelet'),
-  nodeProgram('kube-proxy'),
-  join(nodeProgram('kubelet'), '../kubeadm'),
+  ...'kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubeadm'
+    .split(' ')
+    .map(programOfAnyRelease),
 ];
 
 export const coredns: Application = {
@@ -74,6 +72,7 @@ const kubeletConfig = {
   clusterDomain: 'cluster.local',
   serializeImagePulls: false,
   failSwapOn: false,
+  failCgroupV1: false,
   // The hosts may not lower an OOM score.
   oomScoreAdj: 0,
   featureGates: { KubeletInUserNamespace: true },
@@ -168,7 +167,7 @@ export class Kubernetes implements Cluster {
     const { site } = this;
     const { share, servers } = site;
     const shipped = shippedPrograms();
-    const version = `--kubernetes-version=${originalVersion}`;
+    const version = `--kubernetes-version=${versionOfKubernetes(programOfAnyRelease('kube-apiserver'))}`;
     const common = `${version} --cert-dir=${share}/pki --apiserver-advertise-address=${addressOf(servers[0]!)}`;
     const runtime = ['bin/containerd', 'bin/containerd-shim-runc-v2', 'bin/ctr', 'libexec/crun'];
     sh(

@@ -33,6 +33,7 @@ import { fetched } from '../../harness/fetched-programs.ts';
 import { ownProcesses } from '../../harness/own-host.ts';
 import { buildArchive } from '../../stacks/build-archive.ts';
 import { archiveOf, previousRelease } from '../../stacks/release.ts';
+import { programOfAnyRelease, versionOfKubernetes } from '../differential/programs.ts';
 import { enterNamespaces } from '../namespaces.ts';
 import { choose, finish, log, optionsOf, refuse } from '../program.ts';
 import { Random } from '../simulation/random.ts';
@@ -70,7 +71,10 @@ if (process.env['BALSA_YEAR_ARCHIVE'] === undefined) {
   fetchNfs();
   fetched.registry();
   fetched.postgresql();
-  if (!options.alone) kubernetesPrograms();
+  if (!options.alone) {
+    kubernetesPrograms();
+    console.log(`Kubernetes is ${versionOfKubernetes(programOfAnyRelease('kube-apiserver'))}`);
+  }
   for (const { image } of [...applications, coredns]) await layoutOf(image);
 }
 enterNamespaces(import.meta.url, '--net', ...ownProcesses);

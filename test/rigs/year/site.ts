@@ -12,7 +12,7 @@ import { prepareSystemdHost, SystemdHost } from '../../harness/machines/systemd-
 import { SystemdMachine, systemdImage } from '../../harness/machines/systemd-machine.ts';
 import { umlKernel } from '../../harness/machines/uml-kernel.ts';
 import { MachineSite } from '../../harness/sites/machine-site.ts';
-import { programPath } from '../differential/programs.ts';
+import { programOfAnyRelease } from '../differential/programs.ts';
 
 export const layouts = {
   'one-machine': { servers: 1, agents: 0 },
@@ -29,7 +29,7 @@ const umlImage = () => systemdImage(['drbd-utils', 'xfsprogs', 'socat', 'python3
 /** Call it while the host's network is in reach. */
 export function fetchHosts(hasOwnKernels: boolean): void {
   prepareSystemdHost('bookworm', packages);
-  programPath('kubectl');
+  programOfAnyRelease('kubectl');
   fetched.helm();
   if (!hasOwnKernels) return;
   umlKernel();
@@ -155,7 +155,7 @@ export class YearSite extends MachineSite {
     const args = [`--kubeconfig=${this.#kubeconfig}`, `--cache-dir=${this.share}/kube`, ...command.split(' ')];
     const timeout = command.startsWith('get ') ? 20_000 : 900_000;
     const env = { GOGC: '800' };
-    const { code, stdout, stderr } = await runCommand(programPath('kubectl'), args, { input, timeout, env });
+    const { code, stdout, stderr } = await runCommand(programOfAnyRelease('kubectl'), args, { input, timeout, env });
     if (code !== 0) throw new Error(`kubectl ${command}: ${stdout}${stderr}`.trimEnd());
     return stdout;
   }

@@ -37,9 +37,6 @@ export interface LabOptions {
   readonly prepare?: (host: TestNode) => Promise<{ readonly kubelet: object; readonly balsa: readonly string[] }>;
 }
 
-/** Features that 1.34 has, but off, and whose fields Balsa accepts. */
-const featureGates = ['ContainerRestartRules', 'ContainerStopSignals', 'EnvFiles', 'HostnameOverride', 'ImageVolume'];
-
 /** What hostPath and local volumes name. */
 export const hostPaths = '/var/lib/oracle';
 
@@ -102,7 +99,6 @@ export async function startLab(scope: Scope, side: Side, { prepare }: LabOptions
       const kubelet = await startKubelet(host, server, socket, {
         containerRuntimeEndpoint,
         allowedUnsafeSysctls: ['net.core.somaxconn'],
-        featureGates: Object.fromEntries(featureGates.map((name) => [name, true])),
         ...settings?.kubelet,
       });
       return () => kubelet.stop();

@@ -1,10 +1,10 @@
 // node --import=tsx test/rigs/differential/node/program.ts [--containerd-2] [--only=kubelet|balsa] [--no-recording] [<pattern>]: gives the pods whose names
 // match to a real kubelet, records what it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
-import { nodeProgram } from '../../../bench/common/kubernetes-node.ts';
 import { runtimeName } from '../../../harness/other-runtime.ts';
 import { enterPrivateNetwork } from '../../../harness/private-network.ts';
 import { shippedPrograms } from '../../../stacks/programs.ts';
+import { programPath } from '../programs.ts';
 import { Report } from '../report.ts';
 import { readCases } from './cases.ts';
 import { reasonFor } from './known-differences.ts';
@@ -22,7 +22,7 @@ const timeoutMs = 180_000 * slowness;
 const steadyMs = 10_000 * Math.min(slowness, 4);
 
 // Downloads come first: the private network has no way out.
-if (values.only !== 'balsa') nodeProgram('kubelet');
+if (values.only !== 'balsa') programPath('kubelet');
 if (values['containerd-2']) Object.assign(process.env, await shippedPrograms());
 enterPrivateNetwork(import.meta.url);
 

@@ -6,9 +6,9 @@ import type { KubernetesObject, Resource } from '../../../../daemon/apimachinery
 import { endpointslices, nodes, services } from '../../../../daemon/apimachinery/types/resources.ts';
 import type { ApiClient } from '../../../../daemon/client/api-client.ts';
 import { eventually } from '../../../../daemon/lib/testing/eventually.ts';
-import { nodeProgram } from '../../../bench/common/kubernetes-node.ts';
 import { serviceOf, sliceOf } from '../../../integration/network/lab/fixtures.ts';
 import { type Lab, nodeIp, podCidr, podCidr6 } from '../../../integration/network/lab/lab.ts';
+import { programPath } from '../programs.ts';
 import type { ProxyUnderTest } from './probes.ts';
 import { topology } from './services.ts';
 
@@ -53,7 +53,7 @@ export async function startKubeProxy(lab: Lab, mode: string): Promise<ProxyUnder
   });
   const config = `${server.kubeconfig}.proxy`;
   writeFileSync(config, JSON.stringify(configOf(mode, server.kubeconfig)));
-  const program = nodeProgram('kube-proxy');
+  const program = programPath('kube-proxy');
   const child = spawn(program, [`--config=${config}`], { stdio: ['ignore', 'ignore', 'inherit'] });
   const ended = once(child, 'exit');
   let round = 0;

@@ -8,9 +8,6 @@ import { type Program, startProgram } from '../programs.ts';
 import { type ControlPlane, settings } from './control-plane.ts';
 import { scoreLogFlag, scoresInLog, startTieBreaker } from './node-scores.ts';
 
-/** Off in 1.34, and on in the version that Balsa serves. */
-const featureGates = ['DeploymentReplicaSetTerminatingReplicas', 'HPAConfigurableTolerance'];
-
 async function waitForLog(program: Program, line: RegExp): Promise<void> {
   await eventually(`${line} in the log`, () => line.test(program.log())).catch((cause: unknown) => {
     throw new Error(program.log().slice(-2000), { cause });
@@ -30,7 +27,6 @@ export const upstreamControlPlane = (parent: string): ControlPlane => ({
     };
     const common = [
       `--kubeconfig=${server.kubeconfig}`,
-      `--feature-gates=${featureGates.map((gate) => `${gate}=true`)}`,
       ...['--secure-port=0', '--leader-elect=false', '--kube-api-qps=1000', '--kube-api-burst=1000', '--v=2'],
     ];
     const controllerFlags = [

@@ -12,7 +12,7 @@ import { kubeletSysctls, Testbed } from '../../../bench/common/testbed.ts';
 import { bootSystemdHost, prepareSystemdHost, type SystemdHost } from '../../../harness/machines/systemd-host.ts';
 import type { Namespace } from '../../../harness/namespace.ts';
 import { debianEtcdDirectory } from '../../../harness/test-etcd.ts';
-import { programPath } from '../../differential/programs.ts';
+import { programOfAnyRelease } from '../../differential/programs.ts';
 import { newCredentials } from '../source/credentials.ts';
 import { apiAddress, type NodeFiles } from './nodes.ts';
 
@@ -77,7 +77,7 @@ export async function bootSite(scope: Scope, nodes: readonly NodeFiles[], given:
   const balancer = wires.plug('balancer');
   scope.teardown(() => balancer.destroy());
   const stack = dirname(process.env['BALSA_CNI_BIN_DIR']);
-  const [kubernetes, etcd] = [dirname(programPath('kubelet')), debianEtcdDirectory()];
+  const [kubernetes, etcd] = [dirname(programOfAnyRelease('kubelet')), debianEtcdDirectory()];
   const hosts: Host[] = [];
   for (const node of nodes) {
     const host = await bootSystemdHost(suite, node.name, wires, given.shared, {

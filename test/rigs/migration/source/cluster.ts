@@ -9,9 +9,10 @@ import { type ServerProcess, startServer } from '../../../bench/common/processes
 import { shieldSysctls, Testbed } from '../../../bench/common/testbed.ts';
 import { createCgroupRoot } from '../../../bench/node/kubelet.ts';
 import { outputOf, runCommand } from '../../../harness/commands.ts';
+import { fetched } from '../../../harness/fetched-programs.ts';
 import { isOnOwnHost } from '../../../harness/own-host.ts';
 import { eventually, type TestNode } from '../../../harness/test-node.ts';
-import { programPath } from '../../differential/programs.ts';
+import { programOfAnyRelease } from '../../differential/programs.ts';
 import { createOwnObjects, stageCharts, stageManifests } from './addons.ts';
 import { startApi, startControllers } from './control-plane.ts';
 import { leaderControllers, runControllers, type Server } from './controllers.ts';
@@ -78,7 +79,8 @@ export class SourceCluster {
 
   async #run(program: string, args: readonly string[], input?: string): Promise<string> {
     const env = { ...process.env, HOME: this.host.directory, KUBECONFIG: k3s.directKubeconfig };
-    const command = this.host.namespace.enter([programPath(program), ...args]);
+    const path = program === 'helm' ? join(fetched.helm(), program) : programOfAnyRelease(program);
+    const command = this.host.namespace.enter([path, ...args]);
     return outputOf(`${program} ${args.join(' ')}`, await runCommand(...command, { input, env, timeout: timeoutMs }));
   }
 

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import type { ServerProcess } from '../../../bench/common/processes.ts';
 import { memberFlags } from '../../../harness/etcd-member.ts';
-import { programPath } from '../../differential/programs.ts';
+import { programOfAnyRelease } from '../../differential/programs.ts';
 import type { Server } from './controllers.ts';
 import * as k3s from './layout.ts';
 
 /** Runs a component under the name `k3s`, which client-go makes the manager of the fields that it writes. */
 export function startKubernetes(server: Server, name: string, flags: object): Promise<ServerProcess> {
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  return server.start(name, ['bash', '-c', 'GOGC=400 exec -a k3s "$@"', 'bash', programPath(name), ...args]);
+  return server.start(name, ['bash', '-c', 'GOGC=400 exec -a k3s "$@"', 'bash', programOfAnyRelease(name), ...args]);
 }
 
 /** Starts etcd and kube-apiserver, without waiting for them. */

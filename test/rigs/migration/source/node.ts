@@ -8,6 +8,7 @@ import { killProcesses } from '../../../harness/commands.ts';
 import { unmountBelow } from '../../../harness/namespace.ts';
 import { allProcesses, withDescendants } from '../../../harness/processes.ts';
 import { eventually, type TestNode } from '../../../harness/test-node.ts';
+import { programOfAnyRelease } from '../../differential/programs.ts';
 import * as k3s from './layout.ts';
 
 const socket = k3s.containerdSocket;
@@ -33,12 +34,13 @@ export async function startAgent(host: TestNode, client: ApiClient): Promise<voi
   const { name } = host.namespace;
   const masquerade = `-t nat -A POSTROUTING -s ${k3s.podCidr} ! -d ${k3s.podCidr} -m comment --comment flanneld -j MASQUERADE`;
   await host.namespace.exec(['iptables', ...masquerade.split(' ')]);
-  await startKubeProxy(host, server, { mode: 'iptables', clusterCIDR: k3s.podCidr });
+  await startKubeProxy(host, server, { mode: 'iptables', clusterCIDR: k3s.podCidr }, programOfAnyRelease('kube-proxy'));
   const settings = {
     clusterDNS: [k3s.clusterDns],
     authentication: { x509: { clientCAFile: `${k3s.tlsDir}/server-ca.crt` } },
   };
-  await startKubelet(host, server, socket, settings, [`--root-dir=${k3s.kubeletDir}`, `--provider-id=k3s://${name}`]);
+  const flags = [`--root-dir=${k3s.kubeletDir}`, `--provider-id=k3s://${name}`];
+  await startKubelet(host, server, socket, settings, flags, programOfAnyRelease('kubelet'));
 }
 
 /** Does to the node what `k3s-killall.sh` does: its pods get no time to end. */

@@ -1,8 +1,8 @@
 // node --import=tsx test/rigs/differential/node/ends/program.ts [--only=kubelet|balsa] [<pattern of nodes>]: has a real kubelet end pods in each
 // of ways.ts, records what it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
-import { nodeProgram } from '../../../../bench/common/kubernetes-node.ts';
 import { enterPrivateNetwork } from '../../../../harness/private-network.ts';
+import { programPath } from '../../programs.ts';
 import { Report } from '../../report.ts';
 import type { Observation } from '../observe.ts';
 import { differences, writeObservations } from '../recording.ts';
@@ -17,7 +17,7 @@ const steadyMs = 12_000;
 const isSteady = (seen: Observation, ms: number): boolean => !('never' in seen) && ms >= steadyMs;
 
 // Downloads come first: the private network has no way out.
-if (values.only !== 'balsa') nodeProgram('kubelet');
+if (values.only !== 'balsa') programPath('kubelet');
 enterPrivateNetwork(import.meta.url);
 
 async function record(node: string): Promise<void> {

@@ -1,8 +1,8 @@
 // node --import=tsx test/rigs/differential/node/volumes/program.ts [--only=kubelet|balsa]: takes a real kubelet through steps.ts, records what
 // it does, and prints how Balsa's differs. `--only=balsa` compares with the last recording.
 import { parseArgs } from 'node:util';
-import { nodeProgram } from '../../../../bench/common/kubernetes-node.ts';
 import { enterPrivateNetwork } from '../../../../harness/private-network.ts';
+import { programPath } from '../../programs.ts';
 import { Report } from '../../report.ts';
 import type { Observation } from '../observe.ts';
 import { differences, readObservations, writeObservations } from '../recording.ts';
@@ -15,7 +15,7 @@ const timeoutMs = 90_000;
 const steadyMs = 12_000;
 
 // Downloads come first: the private network has no way out.
-if (only !== 'balsa') nodeProgram('kubelet');
+if (only !== 'balsa') programPath('kubelet');
 enterPrivateNetwork(import.meta.url);
 
 if (only !== 'balsa') {

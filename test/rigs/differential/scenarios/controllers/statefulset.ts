@@ -146,7 +146,6 @@ export const scenarios: Scenarios = {
     },
   },
   maxUnavailable: {
-    upstreamFlags: ['--feature-gates=MaxUnavailableStatefulSet=true'],
     async run(cluster) {
       const limit = (maxUnavailable: number | string, partition = 0) => ({
         replicas: 5,
