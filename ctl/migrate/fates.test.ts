@@ -120,16 +120,21 @@ t.test("check says nothing of another controller's Ingress, and gives the flag f
   t.match(formatReport(report), /first server needs:\n.* --disable network\n/);
 });
 
-t.test("Kubernetes 1.37: its own trust bundle stays behind, and a user's bundle or newer field is named", async (t) => {
-  const bundle = (name) => object('certificates.k8s.io/v1', 'ClusterTrustBundle', name);
-  t.strictSame(subjectsOf([bundle('kubernetes.io:kube-apiserver-serving:25a1')])['unserved-resource'], undefined);
-  t.strictSame(subjectsOf([bundle('example.com:ca:1')])['unserved-resource'], [
-    'clustertrustbundles.certificates.k8s.io',
-  ]);
+t.test(
+  "Kubernetes 1.37: its own trust bundle and pods' requests stay behind, and a newer kind or field is named",
+  async (t) => {
+    const bundle = (name) => object('certificates.k8s.io/v1', 'ClusterTrustBundle', name);
+    const request = object('certificates.k8s.io/v1', 'PodCertificateRequest', 'shop/req-1');
+    t.same(namesMoving([bundle('kubernetes.io:kube-apiserver-serving:25a1'), bundle('example.com:ca:1'), request]), [
+      'ClusterTrustBundle example.com:ca:1',
+    ]);
+    const later = object('scheduling.k8s.io/v1alpha3', 'Later', 'a');
+    t.strictSame(subjectsOf([later])['unserved-resource'], ['laters.scheduling.k8s.io']);
 
-  const spec = { template: { spec: { containers: [{ name: 'app', image: 'app', later: true }] } } };
-  const deployment = object('apps/v1', 'Deployment', 'shop/web', { spec, status: { later: 1 } });
-  t.strictSame(subjectsOf([deployment])['newer-field'], [
-    'Deployment shop/web: spec.template.spec.containers[0].later',
-  ]);
-});
+    const spec = { template: { spec: { containers: [{ name: 'app', image: 'app', later: true }] } } };
+    const deployment = object('apps/v1', 'Deployment', 'shop/web', { spec, status: { later: 1 } });
+    t.strictSame(subjectsOf([deployment])['newer-field'], [
+      'Deployment shop/web: spec.template.spec.containers[0].later',
+    ]);
+  },
+);

@@ -40,7 +40,7 @@ export const controlPlane: ReplacedPart = {
   name: 'the control plane and its own objects',
   by: 'balsad',
   resources:
-    /^(nodes|(csinodes|volumeattachments|csistoragecapacities)\.storage\.k8s\.io|ipaddresses\.networking\.k8s\.io|certificatesigningrequests\.certificates\.k8s\.io|resourceslices\.resource\.k8s\.io|.*\.internal\.apiserver\.k8s\.io|leasecandidates\..*)$/,
+    /^(nodes|(csinodes|volumeattachments|csistoragecapacities)\.storage\.k8s\.io|ipaddresses\.networking\.k8s\.io|(certificatesigningrequests|podcertificaterequests)\.certificates\.k8s\.io|resourceslices\.resource\.k8s\.io|.*\.internal\.apiserver\.k8s\.io|leasecandidates\..*)$/,
   objects:
     /^((Service|Endpoints|EndpointSlice)\/default\/kubernetes|ServiceCIDR\/\/kubernetes|ConfigMap\/[^/]+\/kube-root-ca\.crt|ConfigMap\/kube-system\/(extension-apiserver-authentication|kube-apiserver-legacy-service-account-token-tracking)|PriorityClass\/\/system-(node|cluster)-critical|Secret\/kube-system\/bootstrap-token-.*|ClusterTrustBundle\/\/kubernetes\.io:kube-apiserver-serving:.*)$/,
   marks: {

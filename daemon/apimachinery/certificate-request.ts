@@ -55,13 +55,41 @@ function fail(message: string): never {
 
 /** Reads `spec.request`, which is PEM in base64, and verifies its signature. Throws `CertificateRequestError`. */
 export function readCertificateRequest(request: string): CertificateRequest {
-  try {
+  return reading(() => {
     const [info, algorithm, signature] = membersOf(readDer(firstPemBlock(Buffer.from(request, 'base64'))));
     const [version, subject, key, attributes] = membersOf(info);
     contentOf(version, derTags.integer);
     const parsed = { subject: subjectOf(subject), publicKey: keyOf(key), names: alternativeNamesOf(attributes) };
-    checkSignature(info!.encoded, parsed.publicKey, algorithm, contentOf(signature, derTags.bitString));
-    return parsed;
+    const bits = contentOf(signature, derTags.bitString);
+    const problem = signatureProblem(info!.encoded, parsed.publicKey, algorithm, bits, algorithms);
+    return problem === undefined ? parsed : fail(problem);
+  });
+}
+
+export interface StubRequest {
+  readonly publicKey: KeyObject;
+  /** Whether the request is signed by its own key. Throws `CertificateRequestError`. */
+  isSigned(): boolean;
+}
+
+/** Reads a PodCertificateRequest's `spec.stubPKCS10Request`, which is DER in base64. Throws `CertificateRequestError`. */
+export function readStubRequest(request: string): StubRequest {
+  return reading(() => {
+    const [info, algorithm, signature] = membersOf(readDer(Buffer.from(request, 'base64')));
+    const [version, subject, key, attributes] = membersOf(info);
+    contentOf(version, derTags.integer);
+    // Only the key counts, but a signer must be able to parse the rest.
+    subjectOf(subject);
+    alternativeNamesOf(attributes);
+    const [publicKey, bits] = [keyOf(key), contentOf(signature, derTags.bitString)];
+    const problem = () => signatureProblem(info!.encoded, publicKey, algorithm, bits, stubAlgorithms);
+    return { publicKey, isSigned: () => reading(problem) === undefined };
+  });
+}
+
+function reading<T>(read: () => T): T {
+  try {
+    return read();
   } catch (error) {
     throw error instanceof DerError ? new CertificateRequestError(error.message) : error;
   }
@@ -134,7 +162,7 @@ function keyOf(value: DerValue | undefined): KeyObject {
 }
 
 const extensionRequestId = '2a864886f70d01090e';
-const alternativeNamesId = '551d11';
+export const alternativeNamesId = '551d11';
 const firstContextTag = 0xa0;
 const nameTypes: Readonly<Record<number, AlternativeName['type']>> = {
   129: 'email',
@@ -153,7 +181,11 @@ function alternativeNamesOf(attributes: DerValue | undefined): AlternativeName[]
   if (new Set(ids).size < ids.length) fail('x509: certificate request contains duplicate requested extensions');
   const [, second, third] = extensions[ids.indexOf(alternativeNamesId)] ?? [];
   if (second === undefined) return [];
-  const list = readDer(contentOf(second.tag === derTags.boolean ? third : second, derTags.octetString));
+  return readAlternativeNames(readDer(contentOf(second.tag === derTags.boolean ? third : second, derTags.octetString)));
+}
+
+/** Reads the value of the extension subjectAltName. */
+export function readAlternativeNames(list: DerValue): AlternativeName[] {
   return membersOf(list).flatMap(({ tag, content }) => {
     const type = nameTypes[tag];
     if (type === undefined) return [];
@@ -172,7 +204,9 @@ function addressOf(bytes: Buffer): string | undefined {
 const rsaPssId = '2a864886f70d01010a';
 
 /** The key type and the hash of each signature algorithm. RSA-PSS names its hash in its parameters. */
-const algorithms: Readonly<Record<string, readonly [keyType: string, hash?: string]>> = {
+type Algorithms = Readonly<Record<string, readonly [keyType: string, hash?: string]>>;
+
+const algorithms: Algorithms = {
   '2a864886f70d010105': ['rsa', 'sha1'],
   '2a864886f70d01010b': ['rsa', 'sha256'],
   '2a864886f70d01010c': ['rsa', 'sha384'],
@@ -187,22 +221,36 @@ const algorithms: Readonly<Record<string, readonly [keyType: string, hash?: stri
   '2b6570': ['ed25519'],
 };
 
+const stubAlgorithms: Algorithms = {
+  ...algorithms,
+  '608648016503040311': ['ml-dsa-44'],
+  '608648016503040312': ['ml-dsa-65'],
+  '608648016503040313': ['ml-dsa-87'],
+};
+
 const wrongSignature: Readonly<Record<string, string>> = {
   rsa: 'crypto/rsa: verification error',
   ec: 'x509: ECDSA verification failure',
   ed25519: 'x509: Ed25519 verification failure',
 };
 
-function checkSignature(signed: Buffer, key: KeyObject, algorithm: DerValue | undefined, bits: Buffer): void {
+function signatureProblem(
+  signed: Buffer,
+  key: KeyObject,
+  algorithm: DerValue | undefined,
+  bits: Buffer,
+  known: Algorithms,
+): string | undefined {
   const [type, parameters] = membersOf(algorithm);
   const id = objectIdOf(type);
   const isPss = id === rsaPssId;
   const pssHash = () => objectIdOf(membersOf(membersOf(membersOf(parameters)[0], firstContextTag)[0])[0]);
-  const [keyType, hash] = own(algorithms, isPss ? `${id} ${pssHash()}` : id) ?? [];
+  const [keyType, hash] = own(known, isPss ? `${id} ${pssHash()}` : id) ?? [];
   if (keyType === undefined || keyType !== key.asymmetricKeyType) {
-    fail('x509: cannot verify signature: algorithm unimplemented');
+    return 'x509: cannot verify signature: algorithm unimplemented';
   }
   const signer = isPss ? { key, padding: constants.RSA_PKCS1_PSS_PADDING } : key;
   // The first byte of a bit string counts its unused bits.
-  if (bits[0] !== 0 || !verify(hash, signed, signer, bits.subarray(1))) fail(wrongSignature[keyType]!);
+  if (bits[0] === 0 && verify(hash, signed, signer, bits.subarray(1))) return undefined;
+  return wrongSignature[keyType] ?? 'x509: verification failure';
 }

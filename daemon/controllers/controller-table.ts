@@ -6,6 +6,8 @@ import { startTokenCleaner } from './bootstrap/token-cleaner.ts';
 import { startCertificateApproving } from './certificates/csr-approving.ts';
 import { startCertificateCleaner } from './certificates/csr-cleaner.ts';
 import { startCertificateSigning } from './certificates/csr-signing.ts';
+import { startPodCertificateCleaner } from './certificates/pod-certificate-cleaner.ts';
+import { startServingBundlePublisher } from './certificates/serving-bundle-publisher.ts';
 import type { ControllerRow } from './controller-context.ts';
 import { startCronJobController } from './cronjob/cronjob-controller.ts';
 import { startDaemonSetController } from './daemonset/daemonset-controller.ts';
@@ -124,6 +126,13 @@ export const controllerRows: readonly ControllerRow[] = [
   row('certificatesigningrequest-approving-controller', 'certificate-controller', 5, startCertificateApproving),
   row('certificatesigningrequest-signing-controller', 'certificate-controller', 5, startCertificateSigning),
   row('certificatesigningrequest-cleaner-controller', 'certificate-controller', 1, startCertificateCleaner),
+  row('podcertificaterequest-cleaner-controller', 'podcertificaterequestcleaner', 1, startPodCertificateCleaner),
+  row(
+    'kube-apiserver-serving-clustertrustbundle-publisher-controller',
+    'kube-apiserver-serving-clustertrustbundle-publisher',
+    1,
+    startServingBundlePublisher,
+  ),
   row('token-cleaner-controller', 'token-cleaner', 1, startTokenCleaner),
   row('resourcequota-controller', 'resourcequota-controller', 5, startResourceQuotaController),
   row('namespace-controller', 'namespace-controller', 5, startNamespaceController),

@@ -26,7 +26,7 @@ const otherNames: Readonly<Record<string, RegExp>> = {
     /^kubernetes\.io\/(configmap|csi|downward-api|empty-dir|host-path|image|local-volume|nfs|projected|secret)$/,
   provisioners:
     /^(balsa|rancher)\.io\/local-path$|^kubernetes\.io\/no-provisioner$|^microk8s\.io\/hostpath$|^openebs\.io\/local$/,
-  signers: /^kubernetes\.io\/(kube-apiserver-client|kubelet-serving|legacy-unknown)/,
+  signers: /^kubernetes\.io\/(kube-apiserver-(client|serving)|kubelet-serving|legacy-unknown)/,
   'controllers and classes':
     /^balsa\.io\/(gateway|pool)$|^traefik\.io\/ingress-controller$|^kubernetes\.io\/job-controller$/,
   'application protocols': /^kubernetes\.io\/(h2c|wss?)$/,

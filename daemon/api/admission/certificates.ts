@@ -4,7 +4,7 @@ import {
   type Subject,
 } from '../../apimachinery/certificate-request.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
-import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
+import type { CertificateSigningRequest, ClusterTrustBundle } from '../../apimachinery/types/certificates-v1.ts';
 import type { AuthorizerChain } from '../authorization/authorizer.ts';
 import { type AdmissionPlugin, type AdmissionRequest, refusal } from './admission.ts';
 
@@ -13,7 +13,7 @@ const clientSigner = 'kubernetes.io/kube-apiserver-client';
 const privilegedGroup = 'system:masters';
 
 /** Whether the user may do `verb` for a signer: by its name, or for its whole domain (`example.com/*`). */
-async function maySign(
+export async function maySign(
   authorizer: AuthorizerChain,
   { identity }: AdmissionRequest,
   verb: string,
@@ -62,6 +62,23 @@ export const certificateSigning = (authorizer: () => AuthorizerChain): Admission
     const { signerName } = before.spec;
     if (await maySign(authorizer(), request, 'sign', signerName)) return;
     throw refusal(request, `user not permitted to sign requests with signerName ${JSON.stringify(signerName)}`);
+  },
+});
+
+const ofGarbageCollector: ReadonlySet<string> = new Set(['ownerReferences', 'finalizers', 'managedFields']);
+
+/** Only users who may `attest` for a signer can write its bundles. That includes their labels, by which pods select them. */
+export const trustBundleAttest = (authorizer: () => AuthorizerChain): AdmissionPlugin => ({
+  name: 'ClusterTrustBundleAttest',
+  operations: ['CREATE', 'UPDATE'],
+  resources: ['clustertrustbundles.certificates.k8s.io'],
+  async validate(request) {
+    const { metadata, spec } = request.object as ClusterTrustBundle;
+    const old = request.old as ClusterTrustBundle | undefined;
+    if (!spec.signerName) return;
+    if (old && equalJson(spec, old.spec) && equalJson(metadata, old.metadata, ofGarbageCollector)) return;
+    if (await maySign(authorizer(), request, 'attest', spec.signerName)) return;
+    throw refusal(request, `user not permitted to attest for signerName ${JSON.stringify(spec.signerName)}`);
   },
 });
 

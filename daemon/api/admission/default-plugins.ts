@@ -7,7 +7,12 @@ import type { ClusterAddresses } from './address-owners.ts';
 import type { AdmissionPlugin } from './admission.ts';
 import type { AdmissionConfig } from './admission-config.ts';
 import { alwaysPullImages } from './always-pull-images.ts';
-import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
+import {
+  certificateApproval,
+  certificateSigning,
+  certificateSubjectRestriction,
+  trustBundleAttest,
+} from './certificates.ts';
 import { claimStatusAccess } from './claim-status-access.ts';
 import { refuseTerminating } from './custom-resource-definitions.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
@@ -29,6 +34,7 @@ import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeAddressRestriction } from './node-address-restriction.ts';
 import { nodeRestriction } from './node-restriction.ts';
 import { ownerReferencesPermission } from './owner-references.ts';
+import { podCertificateRestriction, podCertificateSigning } from './pod-certificates.ts';
 import { podResizeValidator } from './pod-resize.ts';
 import { noPodSecurityConfig } from './pod-security/configuration.ts';
 import { podSecurity } from './pod-security/pod-security.ts';
@@ -106,6 +112,7 @@ export function defaultPlugins({
     mountableSecrets(registry),
     nodeRestriction(registry),
     nodeAddressRestriction(registry, addresses),
+    podCertificateRestriction(registry, authorizer),
     ...optional(denyForeignMirrorPods),
     taintNodesByCondition,
     ...optional(alwaysPullImages),
@@ -121,6 +128,8 @@ export function defaultPlugins({
     runtimeClass(registry, hasK3sNames),
     certificateApproval(authorizer),
     certificateSigning(authorizer),
+    podCertificateSigning(authorizer),
+    trustBundleAttest(authorizer),
     certificateSubjectRestriction,
     defaultIngressClass(registry),
     ...optional(denyServiceExternalIps),

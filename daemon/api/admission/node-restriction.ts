@@ -36,6 +36,7 @@ export function nodeRestriction(registry: () => Registry): AdmissionPlugin {
       'persistentvolumeclaims',
       'persistentvolumes',
       'certificatesigningrequests.certificates.k8s.io',
+      'podcertificaterequests.certificates.k8s.io',
     ],
     screen: requireOwn,
     admit(request) {

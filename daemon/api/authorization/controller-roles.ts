@@ -251,6 +251,18 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
     rules: [rule('', ['nodes'], ['list', 'patch', 'update', 'watch']), ...events],
   },
   {
+    name: 'podcertificaterequestcleaner',
+    rules: [rule('certificates.k8s.io', ['podcertificaterequests'], ['delete', ...read])],
+  },
+  {
+    name: 'kube-apiserver-serving-clustertrustbundle-publisher',
+    rules: [
+      rule('certificates.k8s.io', ['signers'], ['attest'], ['kubernetes.io/kube-apiserver-serving']),
+      rule('certificates.k8s.io', ['clustertrustbundles'], ['create', 'delete', 'list', 'update', 'watch']),
+      ...events,
+    ],
+  },
+  {
     name: 'certificate-controller',
     rules: [
       rule('certificates.k8s.io', ['certificatesigningrequests'], ['delete', ...read]),

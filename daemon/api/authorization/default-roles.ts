@@ -196,6 +196,8 @@ export const nodeRules: readonly PolicyRule[] = [
   rule('', ['serviceaccounts'], ['get']),
   rule('resource.k8s.io', ['resourceclaims'], ['get']),
   rule('resource.k8s.io', ['resourceslices'], [...read, ...write]),
+  rule('certificates.k8s.io', ['clustertrustbundles'], read),
+  rule('certificates.k8s.io', ['podcertificaterequests'], ['create', ...read]),
 ];
 
 const publicPaths = ['/healthz', '/livez', '/readyz', '/version', '/version/'];
@@ -429,6 +431,10 @@ export const clusterRoles: readonly DefaultRole[] = [
     ],
   },
   {
+    name: 'system:cluster-trust-bundle-discovery',
+    rules: [rule('certificates.k8s.io', ['clustertrustbundles'], read)],
+  },
+  {
     name: 'system:service-account-issuer-discovery',
     rules: [
       urls([
@@ -506,6 +512,11 @@ export const clusterRoleBindings: readonly DefaultBinding[] = [
   { name: 'system:volume-scheduler', role: 'system:volume-scheduler', users: ['system:kube-scheduler'] },
   // The node authorizer answers for nodes; the binding is there without subjects, as Kubernetes ships it.
   { name: 'system:node', role: 'system:node' },
+  {
+    name: 'system:cluster-trust-bundle-discovery',
+    role: 'system:cluster-trust-bundle-discovery',
+    groups: ['system:serviceaccounts'],
+  },
   {
     name: 'system:service-account-issuer-discovery',
     role: 'system:service-account-issuer-discovery',

@@ -1,5 +1,6 @@
 import { isMirrorPod } from '../../apimachinery/mirror-pod.ts';
 import { hasSameReferences, referencesOf } from '../../apimachinery/pod-references.ts';
+import type { PodCertificateRequest } from '../../apimachinery/types/certificates-v1.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { VolumeAttachment } from '../../apimachinery/types/storage-v1.ts';
@@ -64,6 +65,10 @@ export class NodeReferences {
       case 'resourceslices': {
         const slice = this.#cacheOf('resource.k8s.io', resource).get(name)?.object as ResourceSlice | undefined;
         return slice?.spec.nodeName === node;
+      }
+      case 'podcertificaterequests': {
+        const request = this.#cacheOf('certificates.k8s.io', resource).get(`${namespace}/${name}`)?.object;
+        return (request as PodCertificateRequest | undefined)?.spec.nodeName === node;
       }
       default: {
         const reference = `${resource} ${namespace}/${name}`;

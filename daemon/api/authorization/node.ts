@@ -100,6 +100,15 @@ const checks: Readonly<Record<string, Check>> = {
       ? ownLease(asked)
       : refuse(`can only access leases in the "${leaseNamespace}" system namespace`),
   'csinodes.storage.k8s.io': ownName('CSINode', 'CSINode'),
+  'podcertificaterequests.certificates.k8s.io': ({ node, verb, resource }) => {
+    if (resource.subresource !== '')
+      return refuse('nodes may not access the status subresource of PodCertificateRequests');
+    if (verb === 'create') return undefined;
+    if (verb === 'get') return 'related';
+    if (!isRead(verb)) return refuse(`nodes may not ${verb} podcertificaterequests`);
+    if (selectedValue(resource.fieldSelector, 'spec.nodeName') === node) return undefined;
+    return refuse('can only list/watch podcertificaterequests with nodeName field selector');
+  },
   'resourceslices.resource.k8s.io': ({ node, verb, resource }) => {
     if (resource.subresource !== '') return refuse('cannot authorize ResourceSlice subresources');
     if (verb === 'create') return undefined;

@@ -26,8 +26,13 @@ export interface Records {
   readonly warnings: readonly string[];
 }
 
-/** Heartbeats and Events would crowd out everything else. */
-export const unrecordedStorages: ReadonlySet<string> = new Set(['leases', 'masterleases', 'events']);
+/** Heartbeats, Events and pods' requests for certificates would crowd out everything else. */
+export const unrecordedStorages: ReadonlySet<string> = new Set([
+  'leases',
+  'masterleases',
+  'events',
+  'podcertificaterequests',
+]);
 
 const flushDelayMs = 250;
 /** Other servers' changes wait for so many flushes: until then they could be this server's, whose answer is still to come. */

@@ -1,5 +1,9 @@
 import type { Job } from '../../apimachinery/types/batch-v1.ts';
-import type { CertificateSigningRequest } from '../../apimachinery/types/certificates-v1.ts';
+import type {
+  CertificateSigningRequest,
+  ClusterTrustBundle,
+  PodCertificateRequest,
+} from '../../apimachinery/types/certificates-v1.ts';
 import type {
   Event as CoreEvent,
   Namespace,
@@ -48,7 +52,15 @@ export const replicaFields = ({ status }: { status?: { replicas?: number } }): F
 
 export const jobFields = ({ status }: Job): Fields => ({ 'status.successful': String(status?.succeeded ?? 0) });
 
-export const requestFields = ({ spec }: CertificateSigningRequest): Fields => ({ 'spec.signerName': spec.signerName });
+export const signerFields = ({ spec }: CertificateSigningRequest | ClusterTrustBundle): Fields => ({
+  'spec.signerName': spec?.signerName ?? '',
+});
+
+export const podCertificateFields = ({ spec }: PodCertificateRequest): Fields => ({
+  'spec.signerName': spec?.signerName ?? '',
+  'spec.podName': spec?.podName ?? '',
+  'spec.nodeName': spec?.nodeName ?? '',
+});
 
 export const sliceFields = ({ spec }: ResourceSlice): Fields => ({
   'spec.nodeName': spec?.nodeName ?? '',

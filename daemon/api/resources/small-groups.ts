@@ -1,12 +1,14 @@
 import {
   apiservices,
   certificatesigningrequests,
+  clustertrustbundles,
   customresourcedefinitions,
   deviceclasses,
   endpointslices,
   eventsV1,
   flowschemas,
   leases,
+  podcertificaterequests,
   poddisruptionbudgets,
   priorityclasses,
   prioritylevelconfigurations,
@@ -25,7 +27,7 @@ import {
 } from './csr-strategy.ts';
 import { defaultCustomResourceDefinition } from './defaults/apiextensions.ts';
 import { defaultApiService } from './defaults/apiregistration.ts';
-import { defaultCertificateSigningRequest } from './defaults/certificates.ts';
+import { defaultCertificateSigningRequest, defaultPodCertificateRequest } from './defaults/certificates.ts';
 import { defaultLease } from './defaults/coordination.ts';
 import { defaultFlowSchema, defaultPriorityLevel } from './defaults/flowcontrol.ts';
 import { defaultDisruptionBudget } from './defaults/policy.ts';
@@ -35,7 +37,7 @@ import { defaultEndpointSlice } from './defaults/service.ts';
 import { defineResource } from './define-resource.ts';
 import { eventsStoredAsCore } from './event-storage.ts';
 import type { ResourceDescriptor } from './resource-descriptor.ts';
-import { eventFields, requestFields, sliceFields } from './selectable-fields.ts';
+import { eventFields, podCertificateFields, signerFields, sliceFields } from './selectable-fields.ts';
 import { separateStatus } from './status-separation.ts';
 
 const emptyStatus = { initialStatus: () => ({}), statusKeeps: 'metadata' } as const;
@@ -52,7 +54,7 @@ export const smallGroupRows: readonly ResourceDescriptor[] = [
   defineResource(certificatesigningrequests, {
     shortNames: ['csr'],
     defaults: defaultCertificateSigningRequest,
-    selectableFields: requestFields,
+    selectableFields: signerFields,
     resetFields: {
       '': ['spec', 'status'],
       status: ['spec', 'status.conditions'],
@@ -62,6 +64,18 @@ export const smallGroupRows: readonly ResourceDescriptor[] = [
     prepareForUpdate: prepareRequestForUpdate,
     statusStrategy: { prepareForUpdate: prepareRequestStatus },
     subresourceStrategies: { approval: { prepareForUpdate: prepareRequestApproval } },
+  }),
+  defineResource(clustertrustbundles, {
+    hasGeneration: true,
+    allowUnconditionalUpdate: false,
+    selectableFields: signerFields,
+  }),
+  defineResource(podcertificaterequests, {
+    hasGeneration: true,
+    allowUnconditionalUpdate: false,
+    defaults: defaultPodCertificateRequest,
+    selectableFields: podCertificateFields,
+    ...separateStatus(emptyStatus),
   }),
   defineResource(customresourcedefinitions, {
     shortNames: ['crd', 'crds'],

@@ -39,6 +39,7 @@ t.test('who may write the status of these may not change their labels', async (t
     'csinodes',
     'deployments',
     'flowschemas',
+    'podcertificaterequests',
     'prioritylevelconfigurations',
     'resourceclaims',
     'servicecidrs',

@@ -7,7 +7,7 @@ import {
   webhookColumns,
 } from './admission-columns.ts';
 import * as autoscaler from './autoscaler-columns.ts';
-import { certificateRequestColumns } from './certificate-columns.ts';
+import { certificateRequestColumns, podCertificateColumns, trustBundleColumns } from './certificate-columns.ts';
 import { ageColumn, nameColumn } from './column.ts';
 import * as core from './core-columns.ts';
 import { resourceClaimColumns, resourceSliceColumns } from './device-columns.ts';
@@ -60,6 +60,8 @@ const columns: Readonly<Record<string, readonly Column<never>[]>> = {
   'batch/cronjobs': workload.cronJobColumns,
   'batch/jobs': workload.jobColumns,
   'certificates.k8s.io/certificatesigningrequests': certificateRequestColumns,
+  'certificates.k8s.io/clustertrustbundles': trustBundleColumns,
+  'certificates.k8s.io/podcertificaterequests': podCertificateColumns,
   'coordination.k8s.io/leases': leaseColumns,
   'discovery.k8s.io/endpointslices': network.endpointSliceColumns,
   'events.k8s.io/events': core.groupEventColumns,

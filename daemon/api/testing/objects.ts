@@ -23,6 +23,16 @@ const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage
 export const certificateRequest =
   'LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlISU1IRUNBUUF3RHpFTk1Bc0dBMVVFQXd3RWFtRnVaVEJaTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSApBMElBQkFFNTVlR0xTcFp5YVoxak5qTFA1bHBMelk2aUZ4OE9xb2s3MVpuVmR0VFpVcHdnS1hwRjMxMTNvbkdOCjhKTXNzdFl1VnhXRkppa1hxSzNoYkYvaW1IeWdBREFLQmdncWhrak9QUVFEQWdOSEFEQkVBaUIvQnI5cHcwUDUKMlJrajZSQUx3T2hnWWdQYWdJcVBQcldKMzhmMllNZXBWd0lnTmlFSE16R3RNT3F5K0IyN0NFU3JrSEdrc3hvNwphMWtsQzlSMHpCRVRqOUk9Ci0tLS0tRU5EIENFUlRJRklDQVRFIFJFUVVFU1QtLS0tLQo=';
 
+const trustBundle = `-----BEGIN CERTIFICATE-----
+MIHsMIGfoAMCAQICFE/Z9AvuYonYaA8hfBoqRVlRjeWrMAUGAytlcDAMMQowCAYD
+VQQDDAFhMB4XDTI3MDExMDA5MTYwM1oXDTI3MDExMTA5MTYwM1owDDEKMAgGA1UE
+AwwBYTAqMAUGAytlcAMhAE8UV9QL20ACHAZaQBoT528dztIm8y/aJU1aLxO7oKnu
+oxMwETAPBgNVHRMBAf8EBTADAQH/MAUGAytlcANBAP0qEuxQMar1CJ/0tDIkFFuX
+kGZ6W3VVLC4YV1DehHyyJm2sMTyCE4w8BR/iRSY5VWRW6kNtNeBLmEeTfGRWuA0=
+-----END CERTIFICATE-----
+`;
+const stubPKCS10Request = atob(certificateRequest).replace(/-.*-|\n/g, '');
+
 export const oneOfEach: Readonly<Record<string, object>> = {
   '/configmaps': { data: { a: 'b' }, binaryData: { c: 'eA==' } },
   '/endpoints': { subsets: [{ addresses: [{ ip: '192.0.2.1' }], ports: [{ port: 80, protocol: 'TCP' }] }] },
@@ -89,6 +99,19 @@ export const oneOfEach: Readonly<Record<string, object>> = {
   'batch/jobs': jobTemplate,
   'certificates.k8s.io/certificatesigningrequests': {
     spec: { request: certificateRequest, signerName: 'example.com/signer', usages: ['client auth'] },
+  },
+  'certificates.k8s.io/clustertrustbundles': { spec: { trustBundle } },
+  'certificates.k8s.io/podcertificaterequests': {
+    spec: {
+      signerName: 'example.com/signer',
+      podName: 'x',
+      podUID: 'x',
+      serviceAccountName: 'x',
+      serviceAccountUID: 'x',
+      nodeName: 'x',
+      nodeUID: 'x',
+      stubPKCS10Request,
+    },
   },
   'coordination.k8s.io/leases': { spec: { holderIdentity: 'me', renewTime: '2026-01-02T03:04:05.000006Z' } },
   'discovery.k8s.io/endpointslices': { addressType: 'IPv4', endpoints: [{ addresses: ['192.0.2.1'] }] },

@@ -17,6 +17,9 @@ import * as autoscaling from './autoscaling/autoscaling.ts';
 import { validateJobStatus } from './batch/job-status.ts';
 import * as batch from './batch/jobs.ts';
 import * as requests from './certificates/certificate-requests.ts';
+import { validatePodCertificateStatus } from './certificates/pod-certificate-status.ts';
+import * as podCertificates from './certificates/pod-certificates.ts';
+import { validateTrustBundle, validateTrustBundleUpdate } from './certificates/trust-bundles.ts';
 import { validateLease } from './coordination/leases.ts';
 import * as data from './core/data.ts';
 import * as endpoints from './core/endpoints.ts';
@@ -191,6 +194,16 @@ const rules: Readonly<Record<string, KindRules>> = {
     validateUpdate: requests.validateRequestUpdate,
     validateStatusUpdate: requests.validateRequestStatus,
     subresources: { approval: requests.validateRequestApproval },
+  },
+  'certificates.k8s.io/clustertrustbundles': {
+    name: pathSegment,
+    validate: validateTrustBundle,
+    validateUpdate: validateTrustBundleUpdate,
+  },
+  'certificates.k8s.io/podcertificaterequests': {
+    validate: podCertificates.validatePodCertificateRequest,
+    validateUpdate: podCertificates.validatePodCertificateRequestUpdate,
+    validateStatusUpdate: validatePodCertificateStatus,
   },
   'coordination.k8s.io/leases': { validate: validateLease },
   'discovery.k8s.io/endpointslices': {

@@ -34,6 +34,11 @@ export function invalid(errors: Errors, field: string, value: unknown, detail: s
   });
 }
 
+/** For a value that is too long or too dull to show. */
+export function invalidUnshown(errors: Errors, field: string, detail: string): void {
+  errors.push({ type: 'FieldValueInvalid', field, detail: withDetail('Invalid value', detail) });
+}
+
 export function forbidden(errors: Errors, field: string, detail: string): void {
   errors.push({ type: 'FieldValueForbidden', field, detail: withDetail('Forbidden', detail) });
 }

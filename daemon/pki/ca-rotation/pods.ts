@@ -1,5 +1,13 @@
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
-import { configmaps, namespaces, nodes, pods, serviceaccounts } from '../../apimachinery/types/resources.ts';
+import { apiServingSigner } from '../../apimachinery/certificate.ts';
+import {
+  clustertrustbundles,
+  configmaps,
+  namespaces,
+  nodes,
+  pods,
+  serviceaccounts,
+} from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 import { callNode, type NodeAccess, type NodeMethod } from '../../rpc/call-node.ts';
@@ -32,13 +40,19 @@ export async function nodesWithPods(client: ApiClient): Promise<string[]> {
   return (await client.list(nodes)).items.map(({ metadata }) => metadata.name ?? '').filter((name) => used.has(name));
 }
 
-/** The ConfigMaps from which pods would still get the CAs of an earlier step. */
+/** The ConfigMaps and ClusterTrustBundles from which pods would still get the CAs of an earlier step. */
 export async function unpublishedCas(client: ApiClient, step: RotationStep): Promise<Pending[]> {
   const active = (await client.list(namespaces)).items.filter(({ metadata }) => !metadata.deletionTimestamp);
   const names = new Set(active.map(({ metadata }) => metadata.name));
-  return (await client.list(configmaps, { fieldSelector: 'metadata.name=kube-root-ca.crt' })).items
+  const maps = (await client.list(configmaps, { fieldSelector: 'metadata.name=kube-root-ca.crt' })).items
     .filter(({ metadata, data }) => names.has(metadata.namespace) && !hasReached(data?.['ca.crt'] ?? '', step))
     .map(({ metadata }) => ({ name: `configmap ${metadata.namespace}/${metadata.name}` }));
+  const bundles = (
+    await client.list(clustertrustbundles, { fieldSelector: `spec.signerName=${apiServingSigner}` })
+  ).items
+    .filter(({ spec }) => !hasReached(spec.trustBundle, step))
+    .map(({ metadata }) => ({ name: `clustertrustbundle ${metadata.name}` }));
+  return [...maps, ...bundles];
 }
 
 /** Returns a poll that has the kubelets refresh their pods' CAs and tokens, until the files show it. */

@@ -26,7 +26,8 @@ async function createSample(rest: Rest, resource: string, labels = {}): Promise<
 }
 
 const lifecycles =
-  `configmaps controllerrevisions cronjobs csidrivers csinodes csistoragecapacities daemonsets deviceclasses
+  `clustertrustbundles podcertificaterequests
+  configmaps controllerrevisions cronjobs csidrivers csinodes csistoragecapacities daemonsets deviceclasses
   endpointslices events flowschemas ipaddresses jobs limitranges mutatingadmissionpolicies mutatingadmissionpolicybindings nodes
   persistentvolumeclaims persistentvolumes poddisruptionbudgets pods podtemplates prioritylevelconfigurations replicasets
   resourceclaims resourceclaimtemplates resourcequotas resourceslices serviceaccounts servicecidrs services statefulsets storageclasses

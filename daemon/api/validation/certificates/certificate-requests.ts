@@ -1,10 +1,11 @@
-import { X509Certificate } from 'node:crypto';
+import { readCertificate } from '../../../apimachinery/certificate.ts';
 import { CertificateRequestError, readCertificateRequest } from '../../../apimachinery/certificate-request.ts';
 import { equalJson } from '../../../apimachinery/json-value.ts';
-import { dns1123Label, dns1123Subdomain } from '../../../apimachinery/name-syntax.ts';
+import { pemBlocks } from '../../../apimachinery/pem.ts';
 import type { CertificateSigningRequest } from '../../../apimachinery/types/certificates-v1.ts';
-import { duplicate, type Errors, forbidden, invalid, invalidAll, notSupported, required } from '../field-error.ts';
+import { duplicate, type Errors, forbidden, invalid, notSupported, required } from '../field-error.ts';
 import { unifiedDiff } from '../unified-diff.ts';
+import { validateSignerName } from './signer-name.ts';
 
 type Condition = NonNullable<NonNullable<CertificateSigningRequest['status']>['conditions']>[number];
 
@@ -37,37 +38,6 @@ const keyUsages: readonly string[] = [
   'timestamping',
 ];
 
-function validateSignerName(signerName: string, errors: Errors): void {
-  const field = 'spec.signerName';
-  if (signerName === '') {
-    required(errors, field);
-    return;
-  }
-  if (signerName === 'kubernetes.io/legacy-unknown') {
-    invalid(errors, field, signerName, 'the legacy signerName is not allowed via this API version');
-    return;
-  }
-  const [domain = '', path, ...more] = signerName.split('/');
-  if (path === undefined || more.length > 0) {
-    const message = "must be a fully qualified domain and path of the form 'example.com/signer-name'";
-    invalid(errors, field, signerName, message);
-    return;
-  }
-  validateLabelsOf(domain, dns1123Label, errors);
-  if (!domain.includes('.')) {
-    invalid(errors, field, domain, 'should be a domain with at least two segments separated by dots');
-  }
-  validateLabelsOf(path, dns1123Subdomain, errors);
-}
-
-/** Only the first label that is wrong is reported. */
-function validateLabelsOf(name: string, check: typeof dns1123Label, errors: Errors): void {
-  const wrong = name.split('.').find((label) => check(label).length > 0);
-  if (wrong === undefined) return;
-  const problems = check(wrong).map((problem) => `validating label ${JSON.stringify(wrong)}: ${problem}`);
-  invalidAll(errors, 'spec.signerName', name, problems);
-}
-
 export function validateCertificateRequest({ spec }: CertificateSigningRequest, errors: Errors): void {
   try {
     readCertificateRequest(spec.request ?? '');
@@ -82,7 +52,9 @@ export function validateCertificateRequest({ spec }: CertificateSigningRequest, 
     if (!keyUsages.includes(usage)) notSupported(errors, at, usage, keyUsages);
     else if (usages.indexOf(usage) !== index) duplicate(errors, at, usage);
   }
-  validateSignerName(spec.signerName ?? '', errors);
+  if (spec.signerName === 'kubernetes.io/legacy-unknown') {
+    invalid(errors, 'spec.signerName', spec.signerName, 'the legacy signerName is not allowed via this API version');
+  } else validateSignerName(spec.signerName, 'spec.signerName', errors);
   if (spec.expirationSeconds !== undefined && spec.expirationSeconds < leastExpirationSeconds) {
     invalid(
       errors,
@@ -125,22 +97,15 @@ function validateRequestConditions(conditions: readonly Condition[], old: readon
   }
 }
 
-const pemBlock = /-----BEGIN ([^-]*)-----\r?\n([^-]*)-----END \1-----/g;
-
 /** Returns the error in a PEM certificate chain, or undefined if it is valid. */
 function certificateProblem(pem: string): string | undefined {
-  let count = 0;
-  for (const [block, kind = '', body = ''] of pem.matchAll(pemBlock)) {
-    if (kind !== 'CERTIFICATE') return `only CERTIFICATE PEM blocks are allowed, found ${JSON.stringify(kind)}`;
-    if (body.includes(':')) return 'no PEM block headers are permitted';
-    try {
-      new X509Certificate(block);
-    } catch {
-      return 'x509: malformed certificate';
-    }
-    count++;
+  const blocks = pemBlocks(pem);
+  for (const { type, hasHeaders, der } of blocks) {
+    if (type !== 'CERTIFICATE') return `only CERTIFICATE PEM blocks are allowed, found ${JSON.stringify(type)}`;
+    if (hasHeaders) return 'no PEM block headers are permitted';
+    if (readCertificate(der) === undefined) return 'x509: malformed certificate';
   }
-  return count === 0 ? 'must contain at least one CERTIFICATE PEM block' : undefined;
+  return blocks.length === 0 ? 'must contain at least one CERTIFICATE PEM block' : undefined;
 }
 
 /** By which path a request is changed: its approval alone decides, its status alone has the certificate. */
