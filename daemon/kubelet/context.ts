@@ -94,6 +94,8 @@ export interface KubeletContext {
   isOutOfService(): boolean;
   /** A pod's tokens are needed no more. */
   forgetTokens(uid: string): void;
+  /** Drops the keys of a pod that has ended, and ends the watches that only its certificates and trust bundles needed. */
+  forgetCertificates(uid: string): void;
   /** The next volume to be set up reads its ConfigMaps and Secrets from the API: all, or those of one pod. */
   expireVolumeSources(pod?: Pod): void;
   /** A pod is gone: stops watching the objects that none of the others needs. */

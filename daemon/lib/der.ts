@@ -72,3 +72,12 @@ export function objectIdOf(value: DerValue | undefined): string {
   if (isPadded || (content.at(-1) ?? 0x80) >= 0x80) throw new DerError('asn1: syntax error: invalid object identifier');
   return content.toString('hex');
 }
+
+/** Encodes a value whose content is these parts, one after the other. */
+export function encodeDer(tag: number, ...parts: readonly Buffer[]): Buffer {
+  const content = Buffer.concat(parts);
+  const digits: number[] = [];
+  for (let rest = content.length; rest > 0; rest >>>= 8) digits.unshift(rest & 0xff);
+  const length = content.length < 0x80 ? [content.length] : [0x80 + digits.length, ...digits];
+  return Buffer.concat([Buffer.from([tag, ...length]), content]);
+}

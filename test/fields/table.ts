@@ -151,6 +151,12 @@ const podRows: readonly Row[] = [
     ContainerUser: 'linux',
     LinuxContainerUser: 'gid supplementalGroups uid',
   }),
+  honoured(unit('kubelet/volumes/certificates/projections'), {
+    VolumeProjection: 'clusterTrustBundle podCertificate',
+    ClusterTrustBundleProjection: 'labelSelector name optional path signerName user',
+    PodCertificateProjection:
+      'certificateChainPath credentialBundlePath keyPath keyType maxExpirationSeconds signerName user userAnnotations',
+  }),
   honoured(volumeManager, {
     ConfigMapVolumeSource: 'defaultMode defaultUser items name optional',
     SecretVolumeSource: 'defaultMode defaultUser items optional secretName',
@@ -248,9 +254,6 @@ const podRows: readonly Row[] = [
     PodSecurityContext: 'windowsOptions',
     SecurityContext: 'windowsOptions',
     Lifecycle: 'stopSignal',
-  }),
-  dropped('the pod gets the event `FieldIgnored`', fieldEffects, {
-    VolumeProjection: 'clusterTrustBundle podCertificate',
   }),
   dropped('their feature gates are off', fieldEffects, {
     PodSpec: 'evictionResponders',

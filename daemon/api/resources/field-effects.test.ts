@@ -109,12 +109,6 @@ t.test("a claim's source must be in its own namespace", async (t) => {
 });
 
 t.test('what upstream drops by default is dropped', async (t) => {
-  const sources = [
-    { clusterTrustBundle: { name: 'a', path: 'a' } },
-    { podCertificate: { signerName: 'a.test/b', keyType: 'ED25519' } },
-  ];
-  const pod = await stored(`${core}/pods`, { spec: { containers, volumes: [{ name: 'v', projected: { sources } }] } });
-  t.same(pod.spec.volumes[0].projected.sources, [{}, {}]);
   const slice = { addressType: 'IPv4', endpoints: [{ addresses: ['10.0.0.1'], deprecatedTopology: { a: 'b' } }] };
   const { endpoints } = await stored('/apis/discovery.k8s.io/v1/namespaces/default/endpointslices', slice);
   t.notOk(endpoints[0].deprecatedTopology);

@@ -42,10 +42,12 @@ import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { cachedFeatures } from '../runtime/runtime-features.ts';
 import { isStatic } from '../static-pods/static-mark.ts';
 import { StatusManager } from '../status/status-manager.ts';
+import { PodCertificates } from '../volumes/certificates/pod-certificates.ts';
+import { TrustBundles } from '../volumes/certificates/trust-bundles.ts';
 import { createImageVolumes } from '../volumes/image-volume.ts';
 import type { OwnNode } from '../volumes/mount-checks.ts';
 import { createObjectSources } from '../volumes/object-sources.ts';
-import type { VolumePlugin } from '../volumes/plugin.ts';
+import type { VolumePlugin, VolumeSources } from '../volumes/plugin.ts';
 import { createRuntimeImageVolumes } from '../volumes/runtime-image-volume.ts';
 import { TokenManager } from '../volumes/service-account-token.ts';
 import { requireNoOtherWriter } from '../volumes/shared-storage.ts';
@@ -230,6 +232,28 @@ function createEndpointRemoval(
   return new EndpointRemoval({ informers, services, runtime, signal, logger });
 }
 
+interface CertificateParts {
+  readonly sources: Pick<VolumeSources, 'trustBundle' | 'podCertificate'>;
+  readonly forget: (uid: string) => void;
+}
+
+function createCertificateParts(
+  onChange: (uid: string) => void,
+  { options: { client, nodeName, logger }, onStop }: KubeletComponentContext,
+): CertificateParts {
+  const bundles = new TrustBundles({ client, logger, onChange });
+  const certificates = new PodCertificates({ client, nodeName, logger, clock: systemClock, onChange });
+  onStop(() => bundles.stop());
+  onStop(() => certificates.stop());
+  return {
+    sources: { trustBundle: bundles.read.bind(bundles), podCertificate: certificates.read.bind(certificates) },
+    forget(uid) {
+      bundles.forget(uid);
+      certificates.forget(uid);
+    },
+  };
+}
+
 function makeDirectories(paths: KubeletPaths, logger: Logger): void {
   // The directory must exist early, because its file system is measured before the first pod.
   mkdirSync(paths.root, { recursive: true });
@@ -256,6 +280,7 @@ export function createPodParts(
   const objects = new WatchedObjects({ client, logger, onChange });
   onStop(() => objects.stop());
   const [watched, sources] = [objects.reader(client), createObjectSources(podObjects, objects, tokens)];
+  const certificates = createCertificateParts((uid) => workers.renewVolumesOf(uid), component);
   const informers = createSharedInformers(client, logger, { signal });
   const podInformer = informers.informer(pods, { fieldSelector: `spec.nodeName=${nodeName}` });
   const serviceInformer = informers.informer(services);
@@ -290,7 +315,7 @@ export function createPodParts(
     claims: new ClaimManager(podObjects, draDrivers, preparedClaims),
     volumes: createVolumeManager(
       paths,
-      sources.volumes,
+      { ...sources.volumes, ...certificates.sources },
       events,
       ownNode,
       [...volumePlugins, host.localVolume, imageVolumes, storage.volumes],
@@ -321,6 +346,7 @@ export function createPodParts(
     expireVolumeSources: sources.expire,
     releaseVolumeSources: sources.release,
     forgetTokens: (uid) => tokens.forget(uid),
+    forgetCertificates: certificates.forget,
   };
   const workers = new PodWorkers(context);
   health.onNetworkReady = wakeAll;

@@ -13,6 +13,7 @@ import type { PodState } from './pod-state.ts';
 export async function releasePod(context: KubeletContext, pod: Pod, signal: AbortSignal): Promise<void> {
   context.probes.forget(uidOf(pod));
   context.forgetTokens(uidOf(pod));
+  context.forgetCertificates(uidOf(pod));
   await context.volumes.tearDown(uidOf(pod), pod, signal);
   await releaseClaims(context, pod);
 }

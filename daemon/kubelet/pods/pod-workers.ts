@@ -74,6 +74,11 @@ export class PodWorkers {
     }
   }
 
+  renewVolumesOf(uid: string): void {
+    const worker = this.#workers.get(uid);
+    if (worker !== undefined) this.renewVolumes([worker]);
+  }
+
   /** An object has changed that volumes may be made of. */
   renewUsersOf(reference: string): void {
     this.renewVolumes(this.all.filter(({ state }) => dependsOn(state.pod, reference)));

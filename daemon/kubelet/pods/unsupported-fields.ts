@@ -55,10 +55,11 @@ const ignoredFields: readonly { applies(pod: Pod, features: RuntimeFeatures): bo
     message: 'schedulingGroup has no effect: each pod is scheduled on its own',
   },
   {
-    // The API drops both, as upstream's does without their feature gates, and leaves an empty source.
+    // Releases up to 0.6.0 dropped both, and stored an empty source.
     applies: ({ spec }) =>
       (spec.volumes ?? []).some(({ projected }) => projected?.sources?.some((one) => Object.keys(one).length === 0)),
-    message: 'a projected volume has an empty source: clusterTrustBundle and podCertificate are not supported',
+    message:
+      'a projected volume has an empty source: if it was a clusterTrustBundle or podCertificate, apply the manifest again',
   },
 ];
 

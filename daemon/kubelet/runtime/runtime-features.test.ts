@@ -61,7 +61,7 @@ t.test('fields without an effect are reported', async (t) => {
     ['signal', {}, { lifecycle: { stopSignal: 'SIGUSR1' } }, /stopSignal has no effect/],
     ['windows-pod', { securityContext: { windowsOptions: { hostProcess: true } } }, {}, /^windowsOptions/],
     ['gang', { schedulingGroup: { podGroupName: 'g' } }, {}, /^schedulingGroup/],
-    ['projected', emptySource, {}, /clusterTrustBundle and podCertificate are not supported/],
+    ['projected', emptySource, {}, /has an empty source/],
   ] as const) {
     await node.run(name, spec, container);
     t.match(await node.warning(name, 'FieldIgnored'), message);

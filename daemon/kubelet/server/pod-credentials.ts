@@ -1,4 +1,6 @@
 import { decodeProtectedHeader } from 'jose';
+import { apiServingSigner } from '../../apimachinery/certificate.ts';
+import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import type { Pod, VolumeProjection } from '../../apimachinery/types/core-v1.ts';
 import { ifMissing } from '../../lib/errors.ts';
 import { hasReached, type RotationStep } from '../../transport/tls/rotation-step.ts';
@@ -25,10 +27,13 @@ interface Wanted {
 type FileCheck = readonly [path: string, isCurrent: (text: string) => boolean];
 
 function checksOf(
-  { serviceAccountToken: token, configMap: map }: VolumeProjection,
+  { serviceAccountToken: token, configMap: map, clusterTrustBundle: bundle }: VolumeProjection,
   { step, keyId }: Wanted,
 ): FileCheck[] {
   if (token !== undefined && keyId !== null) return [[token.path, (text) => decodeProtectedHeader(text).kid === keyId]];
+  // The published bundle has no labels.
+  if (bundle?.signerName === apiServingSigner && labelSelectorMatcher(bundle.labelSelector).matches({}))
+    return [[bundle.path, (text) => hasReached(text, step)]];
   if (map?.name !== 'kube-root-ca.crt') return [];
   const path = map.items?.find(({ key }) => key === 'ca.crt')?.path ?? 'ca.crt';
   return [[path, (text) => hasReached(text, step)]];

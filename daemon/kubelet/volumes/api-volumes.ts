@@ -1,5 +1,6 @@
 import { removeTree } from '../../host/files.ts';
 import type { Payload, PayloadFile } from './atomic-writer.ts';
+import { podCertificatePayload, trustBundlePayload } from './certificates/payloads.ts';
 import { removeFromMemory } from './in-memory.ts';
 import {
   configMapPayload,
@@ -54,7 +55,8 @@ async function projectedPayload(request: VolumeRequest): Promise<Payload> {
   const add = (payload: Payload): void => {
     for (const [path, file] of payload) result.set(path, file);
   };
-  for (const { configMap, secret, downwardAPI, serviceAccountToken } of sources ?? []) {
+  for (const [index, source] of (sources ?? []).entries()) {
+    const { configMap, secret, downwardAPI, serviceAccountToken, clusterTrustBundle, podCertificate } = source;
     if (configMap !== undefined) {
       const { name = '', items, optional } = configMap;
       add(await configMapPayload(request, { name, items, optional }, defaults));
@@ -67,6 +69,10 @@ async function projectedPayload(request: VolumeRequest): Promise<Payload> {
       const { audience, expirationSeconds = defaultTokenSeconds, path } = serviceAccountToken;
       const { token } = await request.sources.serviceAccountToken(request.pod, audience, expirationSeconds);
       result.set(path, credentialFile(request, Buffer.from(token), serviceAccountToken));
+    } else if (clusterTrustBundle !== undefined) {
+      add(await trustBundlePayload(request, clusterTrustBundle));
+    } else if (podCertificate !== undefined) {
+      add(await podCertificatePayload(request, index, podCertificate));
     }
   }
   return result;

@@ -22,7 +22,7 @@ export const dependsOn = (pod: Pod, reference: string): boolean =>
   isRootCa(reference) || referencesOf(pod).includes(reference);
 
 export interface ObjectSources {
-  readonly volumes: VolumeSources;
+  readonly volumes: Omit<VolumeSources, 'trustBundle' | 'podCertificate'>;
   /** For what is read only at a container's start: variables and pull secrets. */
   readonly config: ConfigSource;
   /** The next read goes to the API: of all objects, or of those of one pod. */

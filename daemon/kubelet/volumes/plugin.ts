@@ -1,4 +1,11 @@
-import type { PersistentVolume, PersistentVolumeClaim, Pod, Volume } from '../../apimachinery/types/core-v1.ts';
+import type {
+  ClusterTrustBundleProjection,
+  PersistentVolume,
+  PersistentVolumeClaim,
+  Pod,
+  PodCertificateProjection,
+  Volume,
+} from '../../apimachinery/types/core-v1.ts';
 import type { DownwardFacts } from '../container/downward.ts';
 import type { ConfigSource } from '../container/environment.ts';
 import type { KubeletPaths } from '../paths.ts';
@@ -8,9 +15,18 @@ export interface BoundToken {
   readonly expirationTimestamp: string;
 }
 
+/** PEM. */
+export interface PodCredential {
+  readonly key: string;
+  readonly chain: string;
+}
+
 /** The sources of volumes' content, other than the pod itself. */
 export interface VolumeSources extends ConfigSource {
   serviceAccountToken(pod: Pod, audience: string | undefined, expirationSeconds: number): Promise<BoundToken>;
+  trustBundle(pod: Pod, projection: ClusterTrustBundleProjection, signal?: AbortSignal): Promise<string>;
+  /** `index` is the projection's place among the volume's sources. */
+  podCertificate(request: VolumeRequest, index: number, projection: PodCertificateProjection): Promise<PodCredential>;
   /** `isMounted`: the pod has the volume already, so the answer may be a moment behind. */
   claim(namespace: string, name: string, isMounted?: boolean): Promise<PersistentVolumeClaim>;
   volume(name: string, isMounted?: boolean): Promise<PersistentVolume>;

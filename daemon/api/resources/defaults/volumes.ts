@@ -53,9 +53,6 @@ function defaultProjected(projected: ProjectedVolumeSource): void {
   for (const source of projected.sources ?? []) {
     if (source.serviceAccountToken !== undefined) source.serviceAccountToken.expirationSeconds ??= 3600;
     defaultDownwardItems(source.downwardAPI?.items);
-    // Upstream drops these sources too, because their feature gates are off.
-    if (source.clusterTrustBundle !== undefined) delete source.clusterTrustBundle;
-    if (source.podCertificate !== undefined) delete source.podCertificate;
   }
 }
 

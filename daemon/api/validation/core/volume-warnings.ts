@@ -43,6 +43,7 @@ interface HeldFile {
 const shownFile = ({ path, source }: HeldFile) => JSON.stringify(path) + (source === undefined ? '' : ` (${source})`);
 const filesOf = (items: readonly Pick<KeyToPath, 'path'>[] | undefined, source?: string): HeldFile[] =>
   (items ?? []).map(({ path }) => (source === undefined ? { path } : { path, source }));
+const fileAt = (path: string | undefined, source: string): HeldFile[] => (path ? [{ path, source }] : []);
 const quoted = (what: string, name = '') => `${what} ${JSON.stringify(name)}`;
 
 /** The most paths that are checked for overlaps. The check is quadratic, and a response holds only a few warnings. */
@@ -70,12 +71,16 @@ export function warnOfOverlaps({ name, configMap, secret, downwardAPI, projected
   compare(filesOf(downwardAPI?.items), 'DownwardAPI');
   const files = (projected?.sources ?? []).flatMap((source) => {
     if (Object.keys(source).length === 0) warnings.push(`volume "${name}" (Projected) has no sources provided`);
-    const { serviceAccountToken: token } = source;
+    const { serviceAccountToken: token, clusterTrustBundle: bundle, podCertificate: certificate } = source;
     return [
       ...filesOf(source.configMap?.items, quoted('ConfigMap', source.configMap?.name)),
       ...filesOf(source.secret?.items, quoted('Secret', source.secret?.name)),
       ...filesOf(source.downwardAPI?.items, 'DownwardAPI'),
       ...filesOf(token && [token], 'ServiceAccountToken'),
+      ...filesOf(bundle && [bundle], quoted('ClusterTrustBundle', bundle?.name ?? bundle?.signerName)),
+      ...fileAt(certificate?.certificateChainPath, 'PodCertificate chain'),
+      ...fileAt(certificate?.keyPath, 'PodCertificate key'),
+      ...fileAt(certificate?.credentialBundlePath, 'PodCertificate credential bundle'),
     ];
   });
   compare(files, 'Projected');

@@ -1,5 +1,12 @@
 import { dns1123Label, dns1123Subdomain } from '../../../apimachinery/name-syntax.ts';
-import type { KeyToPath, ProjectedVolumeSource, Volume } from '../../../apimachinery/types/core-v1.ts';
+import type {
+  KeyToPath,
+  ProjectedVolumeSource,
+  Volume,
+  VolumeProjection,
+} from '../../../apimachinery/types/core-v1.ts';
+import { validateWantedCertificate } from '../certificates/pod-certificates.ts';
+import { validateBundleSelection } from '../certificates/trust-bundles.ts';
 import {
   duplicate,
   type Errors,
@@ -87,6 +94,38 @@ function validateDownwardItems(items: readonly DownwardItem[] | undefined, at: s
   }
 }
 
+/** Validates a source's trust bundle and pod certificate. Returns the paths of their files. */
+function validateCertificates(source: VolumeProjection, field: string, errors: Errors): string[] {
+  const { clusterTrustBundle: bundle, podCertificate: certificate } = source;
+  const paths: string[] = [];
+  const addPath = (path: string, at: string): void => {
+    validateFilePath(path, at, errors);
+    paths.push(path);
+  };
+
+  if (bundle !== undefined) {
+    const at = `${field}.clusterTrustBundle`;
+    validateBundleSelection(bundle, at, errors);
+    if (!bundle.path) required(errors, `${at}.path`);
+    validateId(bundle.user, `${at}.user`, errors);
+    addPath(bundle.path ?? '', `${at}.path`);
+  }
+
+  if (certificate !== undefined) {
+    const at = `${field}.podCertificate`;
+    validateWantedCertificate(certificate, at, errors);
+    validateId(certificate.user, `${at}.user`, errors);
+    const names = (['credentialBundlePath', 'keyPath', 'certificateChainPath'] as const).filter(
+      (name) => certificate[name],
+    );
+    for (const name of names) addPath(certificate[name]!, `${at}.${name}`);
+    if (names.length === 0) {
+      required(errors, at, 'specify at least one of credentialBundlePath, keyPath, and certificateChainPath');
+    }
+  }
+  return paths;
+}
+
 function validateProjected(projected: ProjectedVolumeSource, field: string, errors: Errors): void {
   validateFileDefaults(projected, field, errors);
   const paths = new Set<string>();
@@ -128,6 +167,7 @@ function validateProjected(projected: ProjectedVolumeSource, field: string, erro
       if (!token.path) required(errors, `${field}.path`);
       else validateFilePath(token.path, `${field}.path`, errors);
     }
+    for (const path of validateCertificates(source, at, errors)) takePath({ path });
     if (Object.keys(source).length > 1) forbidden(errors, at, 'may not specify more than 1 volume type per source');
   }
 }
