@@ -100,6 +100,10 @@ t.test('metrics.k8s.io is served from what kubelets measure', async (t) => {
   const missing = await http.get(`${api}/namespaces/default/pods/new`);
   t.match([missing.code, missing.body.message], [404, 'podmetrics.metrics.k8s.io "default/new" not found']);
 
+  t.match((await http.get('/apis/metrics.k8s.io')).body, { preferredVersion: { version: 'v1' } });
+  const stable = (await http.get('/apis/metrics.k8s.io/v1/namespaces/default/pods/web')).body;
+  t.match(stable, { kind: 'PodMetrics', apiVersion: 'metrics.k8s.io/v1', containers: pods[0].containers });
+
   const accept = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
   const table = (await http.get(`${api}/namespaces/default/pods`, { accept })).body;
   t.same(table.rows[0].cells.slice(0, 3), ['web', '255m', '33Mi']);

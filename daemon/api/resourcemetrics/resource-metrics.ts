@@ -16,7 +16,7 @@ import type { Measurement, NodeUsage } from './usage.ts';
  */
 
 const group = 'metrics.k8s.io';
-const version = 'v1beta1';
+const versions = ['v1', 'v1beta1'];
 
 interface UsageText {
   readonly cpu: string;
@@ -40,10 +40,8 @@ const usageText = ({ cpu, memory }: Measured): UsageText => ({
 });
 
 /** As the object measured, so that the same selectors find it. */
-function metricsOf(kind: string, { metadata }: KubernetesObject, { at, windowMs }: Measurement) {
+function metricsOf({ metadata }: KubernetesObject, { at, windowMs }: Measurement) {
   return {
-    kind,
-    apiVersion: `${group}/${version}`,
     metadata: {
       name: metadata?.name ?? '',
       ...(metadata?.namespace ? { namespace: metadata.namespace } : {}),
@@ -86,7 +84,7 @@ export function resourceMetrics(registry: Registry, usage: NodeUsage): VirtualRe
     return nodes.flatMap((node) => {
       const found = measured.get(node.metadata?.name ?? '');
       if (found === undefined) return [];
-      return { ...metricsOf('NodeMetrics', node, found), usage: usageText(found.summary.node) };
+      return { ...metricsOf(node, found), usage: usageText(found.summary.node) };
     });
   };
 
@@ -105,13 +103,14 @@ export function resourceMetrics(registry: Registry, usage: NodeUsage): VirtualRe
       const used = containers.get(`${pod.spec?.nodeName}/${pod.metadata?.namespace}/${pod.metadata?.name}`);
       if (found === undefined || used === undefined) return [];
       return {
-        ...metricsOf('PodMetrics', pod, found),
+        ...metricsOf(pod, found),
         containers: used.map((container) => ({ name: container.name, usage: usageText(container) })),
       };
     });
   };
 
   const resource = (
+    version: string,
     kind: 'NodeMetrics' | 'PodMetrics',
     name: 'nodes' | 'pods',
     read: (request: VirtualRead) => Promise<Metrics[]>,
@@ -120,13 +119,17 @@ export function resourceMetrics(registry: Registry, usage: NodeUsage): VirtualRe
     verbs: ['get', 'list'],
     columns,
     async read(request) {
-      const items = await read(request);
-      if (request.name === '') return { kind: `${kind}List`, apiVersion: `${group}/${version}`, metadata: {}, items };
+      const apiVersion = `${group}/${version}`;
+      const items = (await read(request)).map((metrics) => ({ kind, apiVersion, ...metrics }));
+      if (request.name === '') return { kind: `${kind}List`, apiVersion, metadata: {}, items };
       const [found] = items;
       if (found !== undefined) return found;
       const full = request.namespace === '' ? request.name : `${request.namespace}/${request.name}`;
       throw notFound({ group, resource: kind.toLowerCase() }, full);
     },
   });
-  return [resource('NodeMetrics', 'nodes', ofNodes), resource('PodMetrics', 'pods', ofPods)];
+  return versions.flatMap((version) => [
+    resource(version, 'NodeMetrics', 'nodes', ofNodes),
+    resource(version, 'PodMetrics', 'pods', ofPods),
+  ]);
 }

@@ -71,8 +71,10 @@ export function metricOfAnnotation(metric: unknown, amount: Amount): unknown {
         inner === undefined ? source[annotated] : { ...(result[outer] as object), [inner]: source[annotated] };
     }
     const target = result['target'];
-    if (isObject(target))
-      target['type'] = target['averageUtilization'] ? 'Utilization' : target['averageValue'] ? 'AverageValue' : 'Value';
+    if (!isObject(target)) return result;
+    target['type'] = target['averageUtilization'] ? 'Utilization' : target['averageValue'] ? 'AverageValue' : 'Value';
+    // Go's clients cannot leave out an object metric's `targetValue`.
+    if (target['type'] === 'AverageValue' && target['value'] === '0') delete target['value'];
     return result;
   });
 }

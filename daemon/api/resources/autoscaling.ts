@@ -10,6 +10,7 @@ export const autoscalingRows: readonly ResourceDescriptor[] = [
   defineResource(horizontalpodautoscalers, {
     shortNames: ['hpa'],
     categories: ['all'],
+    hasGeneration: true,
     defaults: defaultAutoscaler,
     ...separateStatus({ initialStatus: () => ({ desiredReplicas: 0, currentMetrics: null }) }),
   }),
@@ -17,6 +18,9 @@ export const autoscalingRows: readonly ResourceDescriptor[] = [
     shortNames: ['hpa'],
     categories: ['all'],
     stored: autoscalersStoredAsV2,
+    hasGeneration: true,
+    // They hold a part of the spec.
+    generationCounts: 'annotations',
     defaults: defaultAutoscalerV1,
     ...separateStatus({ initialStatus: () => ({ currentReplicas: 0, desiredReplicas: 0 }) }),
   }),

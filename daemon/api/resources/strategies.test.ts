@@ -205,4 +205,9 @@ t.test('two views of one stored object', async (t) => {
   };
   const rich = { ...v2, spec: { scaleTargetRef: target, minReplicas: 1, maxReplicas: 3, metrics: [memory] } };
   t.same(autoscaler.toStored(autoscaler.fromStored(rich)), rich, 'what v1 has no field for survives in annotations');
+
+  const object = { target, metricName: 'queue', targetValue: '0', averageValue: '5' };
+  const annotations = { 'autoscaling.alpha.kubernetes.io/metrics': JSON.stringify([{ type: 'Object', object }]) };
+  const [metric] = autoscaler.toStored({ ...v1, metadata: { name: 'h', annotations } }).spec.metrics;
+  t.same(metric.object.target, { type: 'AverageValue', averageValue: '5' }, "Go's zero is no second target");
 });

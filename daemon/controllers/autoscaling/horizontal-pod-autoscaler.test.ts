@@ -227,3 +227,73 @@ t.test('a rescale whose answer is lost counts against the policy', async (t) => 
   await cluster.advance(50);
   t.equal(await replicasOf(cluster), 3);
 });
+
+/** An autoscaler that may go to zero, by the length of a queue. */
+async function byQueue(replicas, target) {
+  const metrics = [{ type: 'External', external: { metric: { name: 'queue' }, target } }];
+  const behavior = { scaleDown: { stabilizationWindowSeconds: 0 } };
+  const cluster = await started(replicas, { minReplicas: 0, metrics, behavior });
+  const queue = { length: 0 };
+  const get = cluster.client.get.bind(cluster.client);
+  const list = cluster.client.list.bind(cluster.client);
+  const measured =
+    (call) =>
+    async (resource, ...rest) =>
+      resource.group === 'external.metrics.k8s.io'
+        ? { items: [{ value: String(queue.length) }] }
+        : call(resource, ...rest);
+  Object.assign(cluster.client, { get: measured(get), list: measured(list) });
+  return { cluster, queue };
+}
+
+t.test('goes to zero and back, also if the leader is lost right after the rescale', async (t) => {
+  for (const target of [
+    { type: 'Value', value: '10' },
+    { type: 'AverageValue', averageValue: '10' },
+  ]) {
+    const { cluster, queue } = await byQueue(2, target);
+    await using _ = cluster;
+    let isScaled = false;
+    const recover = cluster.client.react(({ verb, resource }) => {
+      if (verb !== 'update') return;
+      if (isScaled) throw apiError('ServiceUnavailable', 'no leader');
+      isScaled = resource === 'deployments';
+    });
+    await cluster.start();
+    t.equal(await replicasOf(cluster), 0);
+    await cluster.stop();
+    recover();
+    await cluster.client.deleteCollection(pods, {}, { gracePeriodSeconds: 0 });
+    await cluster.patchStatus(deployments, { namespace: 'default', name: 'web' }, { replicas: 0 });
+
+    await cluster.start();
+    await cluster.advance(20);
+    t.equal(await replicasOf(cluster), 0);
+    queue.length = 25;
+    await cluster.advance(15);
+    t.equal(await replicasOf(cluster), 3, target.type);
+    t.equal(findCondition((await statusOf(cluster)).conditions, 'ScaledToZero').status, 'False');
+  }
+});
+
+t.test('a target that a user has set to zero stays there', async (t) => {
+  const { cluster, queue } = await byQueue(0, { type: 'Value', value: '10' });
+  await using _ = cluster;
+  queue.length = 25;
+  await cluster.start();
+  t.equal(await replicasOf(cluster), 0);
+  t.equal(findCondition((await statusOf(cluster)).conditions, 'ScalingActive').reason, 'ScalingDisabled');
+});
+
+t.test('a pod that has succeeded is not missing, and a utilisation fits the status', async (t) => {
+  const done = { ...readyPod('done'), status: { phase: 'Succeeded' } };
+  const input = {
+    pods: [readyPod('a'), done],
+    resource: 'cpu',
+    currentReplicas: 2,
+    tolerance: { up: 0.1, down: 0.1 },
+    now: new Date(),
+  };
+  t.equal(replicasForUtilization({ ...input, usage: new Map([['a', 10]]) }, 50).replicas, 1);
+  t.equal(replicasForUtilization({ ...input, usage: new Map([['a', 1e15]]) }, 50).utilization, 2 ** 31 - 1);
+});

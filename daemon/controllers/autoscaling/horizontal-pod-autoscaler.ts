@@ -1,5 +1,5 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
-import { withCondition } from '../../apimachinery/conditions.ts';
+import { isConditionTrue, withCondition } from '../../apimachinery/conditions.ts';
 import { type LabelMatcher, parseLabelSelector } from '../../apimachinery/label-selector.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
@@ -152,7 +152,8 @@ class Autoscaler {
     const history = this.#historyOf(key, current);
     confirmChange(history, current);
     const currentMetrics: MetricStatus[] = [];
-    if (current === 0 && minReplicas !== 0) {
+    // A target that somebody else has set to zero is paused.
+    if (current === 0 && !isConditionTrue(conditions, 'ScaledToZero')) {
       const message = 'scaling is disabled since the replica count of the target is zero';
       const disabled = this.#set(conditions, 'ScalingActive', 'False', 'ScalingDisabled', message);
       return { desired: 0, reason: '', conditions: disabled, currentMetrics };
@@ -275,7 +276,7 @@ class Autoscaler {
 
   async #apply(
     key: string,
-    autoscaler: HorizontalPodAutoscaler,
+    cached: HorizontalPodAutoscaler,
     target: { resource: Resource; scale: Scale },
     current: number,
     decision: Decision,
@@ -283,9 +284,16 @@ class Autoscaler {
     const { desired, reason } = decision;
     const { currentMetrics } = decision;
     let { conditions } = decision;
+    let autoscaler = cached;
     if (desired === current) {
+      if (current > 0 && isConditionTrue(conditions, 'ScaledToZero')) conditions = this.#setZero(conditions, false);
       await this.#write(autoscaler, { currentReplicas: current, desiredReplicas: desired, currentMetrics, conditions });
       return;
+    }
+    if (desired === 0) {
+      // This comes first. If it were lost after the rescale, the target would count as paused, and never come back.
+      conditions = this.#setZero(conditions, true);
+      autoscaler = await this.#write(autoscaler, { conditions });
     }
     const wanted: Scale = { ...target.scale, spec: { ...target.scale.spec, replicas: desired } };
     try {
@@ -308,6 +316,7 @@ class Autoscaler {
     this.#event(autoscaler, 'Normal', 'SuccessfulRescale', `New size: ${desired}; reason: ${reason}`);
     const message = `the HPA controller was able to update the target scale to ${desired}`;
     conditions = this.#set(conditions, 'AbleToScale', 'True', 'SucceededRescale', message);
+    conditions = this.#setZero(conditions, desired === 0);
     const lastScaleTime = formatTime(this.#context.now());
     await this.#write(autoscaler, {
       currentReplicas: current,
@@ -322,11 +331,21 @@ class Autoscaler {
     return withCondition(conditions, { type, status, reason, message }, this.#context.now());
   }
 
+  #setZero(conditions: Conditions, isZero: boolean): Conditions {
+    const [status, reason, verb] = isZero
+      ? ['True', 'ScaledToZero', 'scaled']
+      : ['False', 'NotScaledToZero', 'did not scale'];
+    return this.#set(conditions, 'ScaledToZero', status, reason, `the HPA controller ${verb} the workload to zero`);
+  }
+
   #event(autoscaler: HorizontalPodAutoscaler, type: 'Normal' | 'Warning', reason: string, message: string): void {
     this.#context.event(horizontalpodautoscalers, autoscaler, type, reason, message);
   }
 
-  async #write(autoscaler: HorizontalPodAutoscaler, change: Partial<HorizontalPodAutoscalerStatus>): Promise<void> {
+  async #write(
+    autoscaler: HorizontalPodAutoscaler,
+    change: Partial<HorizontalPodAutoscalerStatus>,
+  ): Promise<HorizontalPodAutoscaler> {
     const { generation } = autoscaler.metadata;
     const status: HorizontalPodAutoscalerStatus = {
       desiredReplicas: 0,
@@ -334,7 +353,7 @@ class Autoscaler {
       ...change,
       ...(generation === undefined ? {} : { observedGeneration: generation }),
     };
-    if (autoscaler.status !== undefined && sameStatus(status, autoscaler.status)) return;
-    await this.#context.client.update(horizontalpodautoscalers, { ...autoscaler, status }, { subresource: 'status' });
+    if (autoscaler.status !== undefined && sameStatus(status, autoscaler.status)) return autoscaler;
+    return this.#context.client.update(horizontalpodautoscalers, { ...autoscaler, status }, { subresource: 'status' });
   }
 }

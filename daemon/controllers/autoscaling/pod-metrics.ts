@@ -1,9 +1,9 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { parseDuration } from '../../apimachinery/duration.ts';
 import { milliOf } from '../../apimachinery/quantity.ts';
-import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
+import type { KubernetesObject, ObjectList, Resource } from '../../apimachinery/resource.ts';
 import { parseTime } from '../../apimachinery/time.ts';
-import type { ApiClient } from '../../client/api-client.ts';
+import type { ApiClient, ListOptions } from '../../client/api-client.ts';
 import { errorMessage } from '../../lib/errors.ts';
 
 interface PodMetricsObject extends KubernetesObject {
@@ -24,6 +24,16 @@ export const podMetricsResource: Resource<PodMetricsObject> = {
   definition: '',
 };
 
+/** v1beta1 comes first, because a metrics server of the user's may have taken over only that version. */
+async function listPodMetrics(client: ApiClient, options: ListOptions): Promise<ObjectList<PodMetricsObject>> {
+  try {
+    return await client.list(podMetricsResource, options);
+  } catch (error) {
+    if (!isApiError(error, 'NotFound')) throw error;
+    return client.list({ ...podMetricsResource, version: 'v1' }, options);
+  }
+}
+
 /** Thousandths of the resource's unit used, by pod name. */
 export type PodUsage = Map<string, number>;
 
@@ -40,7 +50,7 @@ export async function podUsage(
 ): Promise<{ usage: PodUsage; measuredSince: Map<string, number> }> {
   let items: PodMetricsObject[];
   try {
-    ({ items } = await client.list(podMetricsResource, { namespace, labelSelector }));
+    ({ items } = await listPodMetrics(client, { namespace, labelSelector }));
   } catch (error) {
     const reason = isApiError(error, 'NotFound')
       ? 'the server could not find the requested resource (get pods.metrics.k8s.io)'

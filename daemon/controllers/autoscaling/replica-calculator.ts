@@ -1,4 +1,4 @@
-import { findCondition, isPodReady } from '../../apimachinery/conditions.ts';
+import { findCondition, isPodReady, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { milliOf } from '../../apimachinery/quantity.ts';
 import { parseTime } from '../../apimachinery/time.ts';
@@ -10,6 +10,9 @@ import type { PodUsage } from './pod-metrics.ts';
 const cpuInitializationMs = 5 * 60_000;
 /** A pod that was never ready for this long after its start counts as starting. */
 const initialReadinessMs = 30_000;
+
+/** The status has no room for a higher utilisation. */
+const maxInt32 = 2 ** 31 - 1;
 
 export interface CalculatorInput {
   readonly pods: readonly Pod[];
@@ -60,7 +63,7 @@ export function replicasForUtilization(input: CalculatorInput, target: number): 
     missingUsage: (name) => Math.trunc(((requests.get(name) ?? 0) * Math.max(100, target)) / 100),
     ratioOf: (usage) => usageRatio(usage).ratio,
   });
-  return { replicas, averageValue: measured.average, utilization: measured.utilization };
+  return { replicas, averageValue: measured.average, utilization: Math.min(measured.utilization, maxInt32) };
 }
 
 /** Replicas for an average of `target` thousandths of the unit. */
@@ -81,6 +84,7 @@ type TotalInput = Pick<CalculatorInput, 'pods' | 'currentReplicas' | 'tolerance'
 /** Replicas that bring a value of the whole workload, such as a latency, to `target`. Only ready pods have a part in it. */
 export function replicasForValue(input: TotalInput, value: number, target: number): number {
   const ratio = value / target;
+  if (input.currentReplicas === 0) return Math.ceil(ratio);
   if (isTolerated(input, ratio)) return input.currentReplicas;
   if (input.pods.length === 0) throw new Error('no pods returned by selector while calculating replica count');
   return Math.ceil(ratio * input.pods.filter((pod) => pod.status?.phase === 'Running' && isPodReady(pod)).length);
@@ -129,7 +133,7 @@ function groupPods({ pods, usage, measuredSince, resource, now }: CalculatorInpu
   const missing: string[] = [];
   for (const pod of pods) {
     const name = pod.metadata.name ?? '';
-    if (isTerminating(pod) || pod.status?.phase === 'Failed') continue;
+    if (isTerminating(pod) || isPodTerminal(pod)) continue;
     const value = usage.get(name);
     if (pod.status?.phase === 'Pending') unready.push(name);
     else if (value === undefined) missing.push(name);

@@ -62,8 +62,8 @@ function targetProblem(target: CrossVersionObjectReference | undefined, old: Aut
 
 function validateBounds(spec: AutoscalerBounds, old: AutoscalerBounds | undefined, errors: Errors): void {
   const { minReplicas, maxReplicas = 0, scaleTargetRef } = spec;
-  if (minReplicas !== undefined && minReplicas < 1) {
-    invalid(errors, 'spec.minReplicas', minReplicas, 'must be greater than or equal to 1');
+  if (minReplicas !== undefined && minReplicas < 0) {
+    invalid(errors, 'spec.minReplicas', minReplicas, 'must be greater than or equal to 0');
   }
   if (maxReplicas === 0) required(errors, 'spec.maxReplicas', 'must be set and greater than 0');
   else if (maxReplicas < 0) invalid(errors, 'spec.maxReplicas', maxReplicas, 'must be greater than or equal to 1');
