@@ -138,3 +138,31 @@ t.test(
     ]);
   },
 );
+
+t.test('the kinds of 1.37 move, but for what belongs to the old nodes and keys', async (t) => {
+  const migration = (name, type) =>
+    object('storagemigration.k8s.io/v1', 'StorageVersionMigration', name, {
+      status: { resourceVersion: '900', conditions: [{ type, status: 'True' }] },
+    });
+  const objects = [
+    object('certificates.k8s.io/v1', 'ClusterTrustBundle', 'example.com:ca:1'),
+    object('certificates.k8s.io/v1', 'ClusterTrustBundle', 'kubernetes.io:kube-apiserver-serving:1'),
+    object('certificates.k8s.io/v1', 'PodCertificateRequest', 'shop/req-1'),
+    object('resource.k8s.io/v1', 'DeviceTaintRule', 'worn'),
+    object('apiregistration.k8s.io/v1', 'APIService', 'v1.metrics.k8s.io', {
+      metadata: fromAddon('metrics-apiservice'),
+    }),
+    migration('done', 'Succeeded'),
+    migration('halfway', 'Running'),
+  ];
+  t.same(
+    imported(exportOf(objects, 'v1.38.0+k3s1')).map(({ metadata, status }) => [metadata.name, status?.resourceVersion]),
+    [
+      ['example.com:ca:1', undefined],
+      ['worn', undefined],
+      ['done', '900'],
+      ['halfway', undefined],
+    ],
+  );
+  t.equal(subjectsOf(objects)['unserved-resource'], undefined);
+});

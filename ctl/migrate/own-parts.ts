@@ -21,7 +21,10 @@ const signs: readonly (readonly [Part, (object: KubernetesObject) => boolean])[]
     'dns',
     ({ kind, metadata }) => kind === 'Service' && `${metadata?.namespace}/${metadata?.name}` === 'kube-system/kube-dns',
   ],
-  ['metrics', ({ kind, metadata }) => kind === 'APIService' && metadata?.name === 'v1beta1.metrics.k8s.io'],
+  [
+    'metrics',
+    ({ kind, metadata }) => kind === 'APIService' && /^v1(beta1)?\.metrics\.k8s\.io$/.test(metadata?.name ?? ''),
+  ],
 ];
 
 export function ownPartsOf({ objects }: Fates): OwnPart[] {

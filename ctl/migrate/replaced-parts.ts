@@ -64,7 +64,7 @@ export const k3sUpgrades: ReplacedPart = {
 
 /** Any other object in one of k3s's packaged manifests was added by a user. */
 export const packagedNames =
-  /^((system:)?(coredns|metrics-server(:system:auth-delegator|-auth-reader)?|aggregated-metrics-reader|k3s-.*)|kube-dns|local-path(-config|-provisioner(-service-account|-role|-bind)?)?|v1beta1\.metrics\.k8s\.io|kube-apiserver-kubelet-admin|cloud-controller-manager|clustercidrs-node)$/;
+  /^((system:)?(coredns|metrics-server(:system:auth-delegator|-auth-reader)?|aggregated-metrics-reader|k3s-.*)|kube-dns|local-path(-config|-provisioner(-service-account|-role|-bind)?)?|v1(beta1)?\.metrics\.k8s\.io|kube-apiserver-kubelet-admin|cloud-controller-manager|clustercidrs-node)$/;
 
 export const replacedParts: readonly ReplacedPart[] = [
   controlPlane,

@@ -18,7 +18,8 @@ import { describeObject, type Rule, type Survey } from './finding.ts';
  * Edits of these kinds are not listed, because kubelets and drivers recreate the objects. Edits of Nodes
  * are listed by the rule `node-setting`.
  */
-const reported = /^(Node|Pod|CSINode|VolumeAttachment|CSIStorageCapacity|ResourceSlice|ResourceClaim)$/;
+const reported =
+  /^(Node|Pod|CSINode|VolumeAttachment|CSIStorageCapacity|ResourceSlice|ResourceClaim|PodCertificateRequest)$/;
 /** For each k3s Addon, the objects without which its feature counts as turned off. */
 const vitalObjects: Readonly<Record<string, readonly string[]>> = {
   coredns: ['Deployment kube-system/coredns', 'Service kube-system/kube-dns', 'ConfigMap kube-system/coredns'],

@@ -31,6 +31,7 @@ import type { Pod, Secret, Service } from '../../../daemon/apimachinery/types/co
 import type { ResourceClaim } from '../../../daemon/apimachinery/types/resource-v1.ts';
 import { daemonsets, nodes } from '../../../daemon/apimachinery/types/resources.ts';
 import type { StorageClass } from '../../../daemon/apimachinery/types/storage-v1.ts';
+import type { StorageVersionMigration } from '../../../daemon/apimachinery/types/storagemigration-v1.ts';
 import { resourceName } from '../../../daemon/client/resource-path.ts';
 import { own } from '../../../daemon/lib/own-keys.ts';
 import { localPathProvisioner } from '../../../daemon/volumes/directories/rules/volume.ts';
@@ -149,6 +150,12 @@ function releaseDevices(claim: ResourceClaim): void {
   dropFinalizers(claim, /^resource\.kubernetes\.io\/delete-protection$/);
 }
 
+/** Its progress is a revision of the old store, so an unfinished migration begins again. */
+function restartMigration(migration: StorageVersionMigration): void {
+  const hasEnded = ['Succeeded', 'Failed'].some((type) => isConditionTrue(migration.status?.conditions, type));
+  if (!hasEnded) migration.status = {};
+}
+
 /** Does what the admission plugin HelmInputs would have done at a tenant's write. */
 function labelUntrusted(object: KubernetesObject, { tenantOf }: Context): void {
   if (tenantOf(object) !== undefined)
@@ -208,6 +215,7 @@ const adaptations: Readonly<Record<string, (object: never, context: Context) => 
   'storageclasses.storage.k8s.io': handOverClass,
   'customresourcedefinitions.apiextensions.k8s.io': storeExportedVersion,
   'resourceclaims.resource.k8s.io': releaseDevices,
+  'storageversionmigrations.storagemigration.k8s.io': restartMigration,
   'helmcharts.helm.cattle.io': handOverChart,
 };
 
