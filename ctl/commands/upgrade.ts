@@ -6,6 +6,7 @@ import { errorMessage } from '../../daemon/lib/errors.ts';
 import { stepTimeoutMs } from '../../daemon/upgrade/node-upgrader.ts';
 import { NodesService } from '../../proto/generated/balsa/control/v1/nodes.ts';
 import { UpgradesService } from '../../proto/generated/balsa/control/v1/upgrades.ts';
+import { apiOf } from '../client/api-client.ts';
 import { type ConnectionFlags, connect, withServer, withService } from '../client/connection.ts';
 import { obstaclesToRestart } from '../cluster/node-obstacles.ts';
 import { flagSeconds } from '../command-line/durations.ts';
@@ -14,10 +15,12 @@ import { warnOfLosses } from '../losses/report.ts';
 import { type OutputFlags, outputOption, tell } from '../output/output.ts';
 import { readArchives, type VerifyFlags } from '../upgrade/archive-file.ts';
 import { nodesInOrder } from '../upgrade/plan.ts';
+import { checkRollback } from '../upgrade/rollback-check.ts';
 import { upgradeCluster } from '../upgrade/rolling-upgrade.ts';
 import { save } from './snapshot.ts';
 
 interface UpgradeFlags extends OutputFlags, VerifyFlags {
+  readonly checkRollback?: boolean;
   readonly retry: boolean;
   readonly skip?: readonly string[];
   readonly snapshot: boolean;
@@ -28,7 +31,22 @@ interface UpgradeFlags extends OutputFlags, VerifyFlags {
 const repeatable = (flag: string, help: string): Option =>
   new ListOption(flag, help).argParser((value, earlier: string[] = []) => [...earlier, ...value.split(',')]);
 
+async function reportRollback(program: Command, flags: OutputFlags): Promise<void> {
+  const findings = await withServer(program, (client) => checkRollback(apiOf(client)));
+  for (const finding of findings) {
+    const { object, fields } = finding;
+    tell(flags, `${object}: ${fields.join(', ') || 'stays stored, but has no effect in 0.6.0'}`, finding);
+  }
+  if (findings.some(({ fields }) => fields.length > 0))
+    throw new Error('0.6.0 would drop or ignore these fields: remove them, or their objects, before you go back');
+  if (findings.length === 0) tell(flags, 'no object has a field that 0.6.0 would drop', { object: '', fields: [] });
+}
+
 async function upgrade(program: Command, files: readonly string[], flags: UpgradeFlags): Promise<void> {
+  if ((files.length === 0) !== (flags.checkRollback === true))
+    throw new UsageError('name an archive, or give --check-rollback without one');
+  if (flags.checkRollback) return reportRollback(program, flags);
+
   const timeoutSeconds = flagSeconds('--timeout', flags.timeout);
   if (timeoutSeconds < 30 || timeoutSeconds > 86_400) throw new UsageError('--timeout: between 30s and 24h');
   const archives = await readArchives(files, flags);
@@ -75,7 +93,7 @@ export function addUpgrade(program: Command): void {
   program
     .command('upgrade')
     .description('upgrade the nodes that were installed from an archive, one at a time; run it again to resume')
-    .argument('<archive...>', 'the new release, one file for each architecture')
+    .argument('[archive...]', 'the new release, one file for each architecture')
     .addOption(
       repeatable('--sha256 <sum>', 'expected sum; repeat it for each archive (default: from <archive>.sha256)'),
     )
@@ -85,6 +103,7 @@ export function addUpgrade(program: Command): void {
     .option('--snapshot-dir <directory>', 'where to save before-upgrade-<time>.snapshot', '.')
     .option('--no-snapshot', 'take no snapshot')
     .option('--timeout <duration>', 'how long a node has to become healthy before it returns to its old release', '3m')
+    .option('--check-rollback', 'upgrade nothing, and name the objects that going back to 0.6.0 would damage')
     .addOption(outputOption())
     .action((files: string[], flags: UpgradeFlags) => upgrade(program, files, flags));
 }

@@ -117,6 +117,8 @@ export interface ApiServerOptions {
   readonly statusForAgents?: () => Pick<ServerStatus, 'isLeader' | 'settings'>;
   /** Asked before an eviction from a cordoned node. Returns a sentence if the cluster would lose its quorum without that node. */
   readonly whyQuorumNeeds?: (node: string) => Promise<string | undefined>;
+  /** compat(0.6.0): Returns the names of the servers that last started with that release. */
+  readonly olderServers?: () => Promise<string[]>;
   /** Each takes the requests below a path from the handler chain. It checks their credentials, and tells `record` the user. */
   readonly ownRoutes?: readonly OwnRoute[];
   /** Gets the filters when the port opens, and undefined when it closes. */

@@ -25,6 +25,7 @@ import { applyNewClusterDefaults } from '../membership/new-cluster.ts';
 import { oldAgentCheck } from '../membership/old-agents.ts';
 import type { LivePki } from '../pki/live-pki.ts';
 import { callNode } from '../rpc/call-node.ts';
+import { olderServers } from '../settings/older-servers.ts';
 import { revokeFormerServers } from '../snapshots/former-servers.ts';
 import { encryptedStore } from '../store/encryption/encrypted-store.ts';
 import { bypassProxyFor } from '../transport/http/proxy-environment.ts';
@@ -148,6 +149,7 @@ export async function startApi(
       encrypted: { store: running.store, keys: needs['secrets-encryption'] },
     },
     plugins: needs.plugins,
+    olderServers: () => olderServers(running.store),
     whyQuorumNeeds: quorumCheckOfEvictions(running),
     statusForAgents: () => ({
       isLeader: state.isLeader,

@@ -14,7 +14,7 @@ import { writeSecretFile } from '../lib/replace-file.ts';
 import { pollUntil } from '../lib/retry.ts';
 import type { Startup } from '../lib/startup.ts';
 import { isEmptyStore } from '../store/is-empty.ts';
-import { StoreError } from '../store/store.ts';
+import { type Store, StoreError } from '../store/store.ts';
 import { addressConflict } from './address-conflicts.ts';
 import { type NodeSettings, networkAdvice } from './node-settings.ts';
 import { RestartLock } from './restart-lock.ts';
@@ -45,6 +45,19 @@ const startRetryMs = 500;
 const fileRows = settingRows.filter(({ kind }) => kind === 'path');
 /** Below the data directory: the copies of the stored files. */
 export const storedFilesDirectory = 'settings-files';
+
+interface StoredSettings {
+  readonly record: SettingsRecord | undefined;
+  readonly modRevision: number;
+}
+
+export async function readSettings(store: Pick<Store, 'range'>): Promise<StoredSettings> {
+  const [stored] = (await store.range({ key })).kvs;
+  const record: SettingsRecord | undefined = stored && JSON.parse(stored.value.toString());
+  if (record !== undefined && record.format !== 1)
+    throw new Error(`the cluster's settings are of format ${record.format}: upgrade this server`);
+  return { record, modRevision: stored?.modRevision ?? 0 };
+}
 
 export interface ServerSettingsOptions {
   readonly node: NodeSettings;
@@ -138,12 +151,8 @@ export class ServerSettings {
     }));
   }
 
-  async read(): Promise<{ record: SettingsRecord | undefined; modRevision: number }> {
-    const [stored] = (await this.#options.running.store.range({ key })).kvs;
-    const record: SettingsRecord | undefined = stored && JSON.parse(stored.value.toString());
-    if (record !== undefined && record.format !== 1)
-      throw new Error(`the cluster's settings are of format ${record.format}: upgrade this server`);
-    return { record, modRevision: stored?.modRevision ?? 0 };
+  read(): Promise<StoredSettings> {
+    return readSettings(this.#options.running.store);
   }
 
   /** The configuration by the settings that the store has now, which this server may not have applied yet. */
@@ -224,6 +233,7 @@ export class ServerSettings {
       isInCloud: node.own.cloudProvider === 'external',
       bindsAgents: true,
       sendsMail: true,
+      keepsNewerFields: true,
       files: fileDigests(node.wanted),
       fits: (row, setting) =>
         !isMissingFile(row, setting) && !(row.name === 'apiAddress' && setting.value === node.own.nodeIp),

@@ -24,6 +24,8 @@ export interface ServerRecord {
   /** compat(0.6.0): Such a server takes one without these two flags for an older release. */
   readonly bindsAgents?: true;
   readonly sendsMail?: true;
+  /** compat(0.6.0): Such a server replaces its record when it starts, and so removes this flag. */
+  readonly keepsNewerFields?: true;
   /** Short digests of its files that are not stored. */
   readonly files: Fingerprints;
 }

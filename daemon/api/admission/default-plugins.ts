@@ -33,6 +33,7 @@ import { mountableSecrets } from './mountable-secrets.ts';
 import { namespaceLifecycle } from './namespace-lifecycle.ts';
 import { nodeAddressRestriction } from './node-address-restriction.ts';
 import { nodeRestriction } from './node-restriction.ts';
+import { olderMembers } from './older-members.ts';
 import { ownerReferencesPermission } from './owner-references.ts';
 import { podCertificateRestriction, podCertificateSigning } from './pod-certificates.ts';
 import { podResizeValidator } from './pod-resize.ts';
@@ -72,6 +73,7 @@ export interface AdmissionContext {
   readonly tolerationSeconds: TolerationSeconds;
   readonly traefik: TraefikOptions | undefined;
   readonly addresses: () => ClusterAddresses;
+  readonly olderServers: () => Promise<string[]>;
   /** Webhooks and policies, which come after the plug-ins that are built in. */
   readonly dynamic: readonly AdmissionPlugin[];
 }
@@ -101,6 +103,7 @@ export function defaultPlugins({
   tolerationSeconds,
   traefik,
   addresses,
+  olderServers,
   dynamic,
 }: AdmissionContext): AdmissionPlugin[] {
   const optional = (plugin: AdmissionPlugin): AdmissionPlugin[] => (enabled.includes(plugin.name) ? [plugin] : []);
@@ -150,6 +153,7 @@ export function defaultPlugins({
     dnsPodWarnings(registry, hasOtherPolicyEngine),
     traefikAnnotationWarnings(registry),
     ...(traefik ? [traefikObjects(registry, traefik)] : []),
+    ...olderMembers(registry, olderServers),
     ...dynamic,
     ...(maxRoutesPerNamespace > 0 ? [routeBudget(registry, maxRoutesPerNamespace)] : []),
     // The last: it charges for what every other step has let through.

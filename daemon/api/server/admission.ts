@@ -59,6 +59,7 @@ export function createAdmission(_: unknown, { options, later }: ApiContext): Adm
       serviceCidr: options.serviceCidr,
       podCidr: options.disabledParts?.includes('network') ? undefined : options.network?.podCidr,
     }),
+    olderServers: options.olderServers ?? (async () => []),
     dynamic: [
       unreadablePolicies(registry),
       new MutatingPolicies(registry, variables).plugin,
