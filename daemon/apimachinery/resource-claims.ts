@@ -41,3 +41,11 @@ export function consumerOf({ metadata: { name = '', uid = '' } }: Pod): Resource
 
 /** Identifies a device in the cluster. */
 export const deviceId = (driver: string, pool: string, device: string): string => `${driver}/${pool}/${device}`;
+
+export type NodeOperation = 'NodePrepareResources' | 'NodeUnprepareResources';
+
+/** Whether a driver needs no such call for a slice's devices, or for an allocated one. */
+export const skipsOperation = (
+  { skipNodeOperations = [] }: { readonly skipNodeOperations?: readonly string[] },
+  operation: NodeOperation,
+): boolean => skipNodeOperations.includes('*') || skipNodeOperations.includes(operation);

@@ -1,3 +1,4 @@
+import { migratorAccount } from '../apimachinery/storage-migration.ts';
 import { startFailoverController } from '../node-loss/pods/failover-controller.ts';
 import { startMayRunTwiceController } from '../node-loss/pods/may-run-twice-controller.ts';
 import { startRespreadController } from '../node-loss/pods/respread-controller.ts';
@@ -12,6 +13,7 @@ import type { ControllerRow } from './controller-context.ts';
 import { startCronJobController } from './cronjob/cronjob-controller.ts';
 import { startDaemonSetController } from './daemonset/daemonset-controller.ts';
 import { startDeploymentController } from './deployment/deployment-controller.ts';
+import { startDeviceTaintEviction } from './device-taints/device-taint-eviction.ts';
 import { startDisruptionController } from './disruption/disruption-controller.ts';
 import { startEndpointsController } from './endpoints/endpoints-controller.ts';
 import { startEndpointSliceController } from './endpointslice/endpointslice-controller.ts';
@@ -34,6 +36,7 @@ import { startRootCaPublisher } from './serviceaccount/root-ca-publisher.ts';
 import { startServiceAccountController } from './serviceaccount/service-accounts.ts';
 import { startTokensController } from './serviceaccount/tokens.ts';
 import { startStatefulSetController } from './statefulset/statefulset-controller.ts';
+import { startStorageVersionMigrator } from './storage-migration/storage-version-migrator.ts';
 import { startAttachDetachController } from './volume/attach-detach.ts';
 import { startEphemeralVolumeController } from './volume/ephemeral-volumes.ts';
 import { startPersistentVolumeBinder } from './volume/persistent-volume-binder.ts';
@@ -123,6 +126,8 @@ export const controllerRows: readonly ControllerRow[] = [
     'ephemeral_volume',
   ),
   row('resourceclaim-controller', 'resource-claim-controller', 5, startResourceClaimController, 'resource_claim'),
+  row('device-taint-eviction-controller', 'device-taint-eviction-controller', 4, startDeviceTaintEviction),
+  row('storage-version-migrator-controller', migratorAccount, 2, startStorageVersionMigrator),
   row('certificatesigningrequest-approving-controller', 'certificate-controller', 5, startCertificateApproving),
   row('certificatesigningrequest-signing-controller', 'certificate-controller', 5, startCertificateSigning),
   row('certificatesigningrequest-cleaner-controller', 'certificate-controller', 1, startCertificateCleaner),

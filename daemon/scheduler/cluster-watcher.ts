@@ -59,6 +59,12 @@ export function watchCluster(options: ClusterWatcherOptions): () => void {
     listers.resourceClaims.addHandler({ onAdd: claimChange, onUpdate: claimChange, onDelete: deviceChange }),
     listers.resourceSlices.addHandler({ onAdd: deviceChange, onUpdate: deviceChange, onDelete: deviceChange }),
     listers.deviceClasses.addHandler({ onAdd: deviceChange, onUpdate: deviceChange }),
+    listers.deviceTaintRules.addHandler({
+      onUpdate(rule, old) {
+        if (!equalJson(rule.spec, old.spec)) deviceChange();
+      },
+      onDelete: deviceChange,
+    }),
     listers.namespaces.addHandler({
       onAdd: namespaceChange,
       onUpdate(namespace, old) {

@@ -19,6 +19,7 @@ export const listedResources = {
   resourceClaims: resources.resourceclaims,
   resourceSlices: resources.resourceslices,
   deviceClasses: resources.deviceclasses,
+  deviceTaintRules: resources.devicetaintrules,
   disruptionBudgets: resources.poddisruptionbudgets,
 } as const;
 

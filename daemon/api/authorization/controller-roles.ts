@@ -363,8 +363,18 @@ export const controllerRoles: readonly { readonly name: string; readonly rules: 
     rules: [
       rule('', ['pods'], ['delete', ...read]),
       rule('', ['pods/status'], ['patch', 'update']),
-      rule('resource.k8s.io', ['deviceclasses', 'resourceclaims', 'resourceslices'], read),
+      rule('resource.k8s.io', ['deviceclasses', 'devicetaintrules', 'resourceclaims', 'resourceslices'], read),
+      rule('resource.k8s.io', ['devicetaintrules/status'], ['patch', 'update']),
       ...events,
+    ],
+  },
+  {
+    name: 'storage-version-migrator-controller',
+    rules: [
+      rule('*', ['*'], ['list', 'patch']),
+      rule('apiextensions.k8s.io', ['customresourcedefinitions'], ['get']),
+      rule('apiextensions.k8s.io', ['customresourcedefinitions/status'], ['patch']),
+      rule('storagemigration.k8s.io', ['storageversionmigrations/status'], ['update']),
     ],
   },
   {

@@ -8,9 +8,10 @@
 // conflict for the client. A conflict arises only if the computed object names another
 // `resourceVersion` than the current one.
 //
-// An update that changes nothing writes nothing.
-import { equalJson } from '../../apimachinery/json-value.ts';
-import type { KubernetesObject } from '../../apimachinery/resource.ts';
+// An update that changes nothing writes nothing, unless the object is stored in a former storage
+// version. Operators migrate their custom resources with such updates.
+import { copyJson, equalJson } from '../../apimachinery/json-value.ts';
+import { apiVersionOf, type KubernetesObject } from '../../apimachinery/resource.ts';
 import type { AdmissionRequest } from '../admission/admission.ts';
 import { keepTimesIfUnchanged } from '../patch/managed-fields.ts';
 import type { FieldError, WriteContext } from '../resources/resource-descriptor.ts';
@@ -61,6 +62,22 @@ export class Update {
   }
 
   /**
+   * Stores the object again: in the present storage version and format, and under the present key. Nobody can change it on
+   * the way, so neither admission nor validation is asked. If another writer is faster, its write has done the same.
+   */
+  async rewrite({ row, namespace, name }: UpdateTarget, write: WriteRequest): Promise<StoredObject> {
+    const { objects, eventLeases } = this.#parts;
+    const current = await objects.current(row, cacheKey(namespace, name));
+    if (current === undefined) throw notFound(row.handle, name);
+
+    // Not by way of the request's version, which may lack fields.
+    const object = copyJson((await viewOf(current, current.row)).borrow());
+    const result = await objects.replace(current.row, current, object, await eventLeases.leaseFor(row), write);
+    if ('newer' in result) throw modified(row.handle, name);
+    return viewOf(result.written, row);
+  }
+
+  /**
    * 1. Start from the cached object, which costs no read of the store but may be stale. `fresh`
    *    says whether `current` is known to have been the newest state during this request.
    * 2. Compute and check the new object.
@@ -92,6 +109,7 @@ export class Update {
         old = view.borrow();
         this.#parts.admission.screen({ operation: 'UPDATE', row, name, identity: write.identity, old });
         prepared = await this.#prepareUpdate(target, old, await compute(old), write);
+        if (prepared === undefined && isInFormerVersion(current)) prepared = { next: copyJson(old), held: undefined };
       } catch (error) {
         // A refusal counts only if it was about the newest state.
         if (fresh) throw error;
@@ -254,5 +272,9 @@ export class Update {
     return !equalJson(next, old);
   }
 }
+
+/** Only a custom resource with a conversion keeps the version that it was stored in. */
+const isInFormerVersion = (stored: StoredObject): boolean =>
+  stored.row.convert !== undefined && stored.peek().apiVersion !== apiVersionOf(stored.row.handle);
 
 const notSpec: ReadonlySet<string> = new Set(['metadata', 'status', 'apiVersion', 'kind']);

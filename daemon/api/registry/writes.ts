@@ -1,6 +1,7 @@
 import { isApiError } from '../../apimachinery/api-error.ts';
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
+import { migratorAccount, rewriteManager } from '../../apimachinery/storage-migration.ts';
 import type { ManagedFieldsEntry } from '../../apimachinery/types/meta-v1.ts';
 import { stringifyWritten } from '../../apimachinery/written-numbers.ts';
 import { decodeBody, type FieldValidation, invalidPatch, type RequestBody } from '../codec/decode-body.ts';
@@ -30,6 +31,12 @@ function patchedText({ handle }: ResourceDescriptor, { value, managedFields }: P
   const whole = managedFields === undefined ? value : withManagedFields(value as KubernetesObject, managedFields);
   return stringifyWritten(inFieldOrder(handle.definition, whole));
 }
+
+/** Only the migrator may ask for it: the answer shows the object, and admission has not been asked. */
+const isRewrite = ({ fieldManager, identity, dryRun }: WriteRequest): boolean =>
+  fieldManager === rewriteManager &&
+  identity.name === `system:serviceaccount:kube-system:${migratorAccount}` &&
+  !dryRun;
 
 /** Writes as clients send them: decoded, then created or updated. */
 export class Writes {
@@ -129,6 +136,7 @@ export class Writes {
     patch: (current: KubernetesObject) => Patched,
     write: WriteRequest,
   ): Promise<StoredObject> {
+    if (isRewrite(write)) return this.#update.rewrite(target, write);
     const { row, name } = target;
     return this.update(
       target,

@@ -4,6 +4,7 @@ import {
   clustertrustbundles,
   customresourcedefinitions,
   deviceclasses,
+  devicetaintrules,
   endpointslices,
   eventsV1,
   flowschemas,
@@ -16,6 +17,7 @@ import {
   resourceclaimtemplates,
   resourceslices,
   runtimeclasses,
+  storageversionmigrations,
 } from '../../apimachinery/types/resources.ts';
 import { decodeNestedSchemas } from '../customresources/nested-schemas.ts';
 import { markCrdDeleted, prepareCrdForUpdate } from './crd-strategy.ts';
@@ -31,10 +33,17 @@ import { defaultCertificateSigningRequest, defaultPodCertificateRequest } from '
 import { defaultLease } from './defaults/coordination.ts';
 import { defaultFlowSchema, defaultPriorityLevel } from './defaults/flowcontrol.ts';
 import { defaultDisruptionBudget } from './defaults/policy.ts';
-import { defaultResourceClaim, defaultResourceClaimTemplate, defaultResourceSlice } from './defaults/resource.ts';
+import {
+  defaultDeviceClass,
+  defaultDeviceTaintRule,
+  defaultResourceClaim,
+  defaultResourceClaimTemplate,
+  defaultResourceSlice,
+} from './defaults/resource.ts';
 import { defaultPriorityClass } from './defaults/scheduling.ts';
 import { defaultEndpointSlice } from './defaults/service.ts';
 import { defineResource } from './define-resource.ts';
+import { prepareTaintRuleForUpdate } from './device-taint-strategy.ts';
 import { eventsStoredAsCore } from './event-storage.ts';
 import type { ResourceDescriptor } from './resource-descriptor.ts';
 import { eventFields, podCertificateFields, signerFields, sliceFields } from './selectable-fields.ts';
@@ -135,7 +144,15 @@ export const smallGroupRows: readonly ResourceDescriptor[] = [
     generationIgnores: new Set(['metadata', 'description', 'globalDefault']),
     defaults: defaultPriorityClass,
   }),
-  defineResource(deviceclasses, { returnsDeleted: true, hasGeneration: true }),
+  defineResource(deviceclasses, { returnsDeleted: true, hasGeneration: true, defaults: defaultDeviceClass }),
+  defineResource(devicetaintrules, {
+    returnsDeleted: true,
+    hasGeneration: true,
+    allowUnconditionalUpdate: false,
+    defaults: defaultDeviceTaintRule,
+    ...separateStatus(emptyStatus),
+    prepareForUpdate: prepareTaintRuleForUpdate,
+  }),
   defineResource(resourceclaims, {
     returnsDeleted: true,
     defaults: defaultResourceClaim,
@@ -149,4 +166,5 @@ export const smallGroupRows: readonly ResourceDescriptor[] = [
     selectableFields: sliceFields,
   }),
   defineResource(runtimeclasses, { allowCreateOnUpdate: true, allowUnconditionalUpdate: false }),
+  defineResource(storageversionmigrations, { allowUnconditionalUpdate: false, ...separateStatus(emptyStatus) }),
 ];

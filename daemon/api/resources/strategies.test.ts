@@ -38,11 +38,13 @@ t.test('who may write the status of these may not change their labels', async (t
     'apiservices',
     'csinodes',
     'deployments',
+    'devicetaintrules',
     'flowschemas',
     'podcertificaterequests',
     'prioritylevelconfigurations',
     'resourceclaims',
     'servicecidrs',
+    'storageversionmigrations',
     'validatingadmissionpolicies',
     'volumeattachments',
   ];

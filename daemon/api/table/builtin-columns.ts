@@ -10,10 +10,11 @@ import * as autoscaler from './autoscaler-columns.ts';
 import { certificateRequestColumns, podCertificateColumns, trustBundleColumns } from './certificate-columns.ts';
 import { ageColumn, nameColumn } from './column.ts';
 import * as core from './core-columns.ts';
-import { resourceClaimColumns, resourceSliceColumns } from './device-columns.ts';
+import { deviceTaintRuleColumns, resourceClaimColumns, resourceSliceColumns } from './device-columns.ts';
 import { apiServiceColumns, customResourceDefinitionColumns } from './extension-columns.ts';
 import { flowSchemaColumns, priorityLevelColumns } from './flowcontrol-columns.ts';
 import { leaseColumns } from './lease-columns.ts';
+import { migrationColumns } from './migration-columns.ts';
 import * as network from './network-columns.ts';
 import { podColumns } from './pod-columns.ts';
 import { roleBindingColumns, roleColumns } from './rbac-columns.ts';
@@ -78,6 +79,7 @@ const columns: Readonly<Record<string, readonly Column<never>[]>> = {
   'rbac.authorization.k8s.io/clusterroles': roleColumns,
   'rbac.authorization.k8s.io/rolebindings': roleBindingColumns,
   'rbac.authorization.k8s.io/roles': roleColumns,
+  'resource.k8s.io/devicetaintrules': deviceTaintRuleColumns,
   'resource.k8s.io/resourceclaims': resourceClaimColumns,
   'resource.k8s.io/resourceslices': resourceSliceColumns,
   'scheduling.k8s.io/priorityclasses': priorityClassColumns,
@@ -87,6 +89,7 @@ const columns: Readonly<Record<string, readonly Column<never>[]>> = {
   'storage.k8s.io/storageclasses': storage.storageClassColumns,
   'storage.k8s.io/volumeattachments': storage.volumeAttachmentColumns,
   'storage.k8s.io/volumeattributesclasses': storage.volumeAttributesClassColumns,
+  'storagemigration.k8s.io/storageversionmigrations': migrationColumns,
 };
 
 export function builtinColumns(handle: Resource<never>): readonly Column<never>[] {

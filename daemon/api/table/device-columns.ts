@@ -1,6 +1,6 @@
-import type { ResourceClaim, ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
+import type { DeviceTaintRule, ResourceClaim, ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
 import type { Column } from '../resources/resource-descriptor.ts';
-import { ageColumn, nameColumn, text } from './column.ts';
+import { ageColumn, nameColumn, since, text } from './column.ts';
 
 function claimState({ metadata, status }: ResourceClaim): string {
   const states = metadata.deletionTimestamp === undefined ? [] : ['deleted'];
@@ -21,5 +21,14 @@ export const resourceSliceColumns: readonly Column<ResourceSlice>[] = [
   text('Node', ({ spec }) => spec?.nodeName ?? ''),
   text('Driver', ({ spec }) => spec?.driver ?? ''),
   text('Pool', ({ spec }) => spec?.pool?.name ?? ''),
+  ageColumn,
+];
+
+export const deviceTaintRuleColumns: readonly Column<DeviceTaintRule>[] = [
+  nameColumn,
+  text('Key', ({ spec }) => spec?.taint?.key ?? ''),
+  text('Value', ({ spec }) => spec?.taint?.value ?? ''),
+  text('Effect', ({ spec }) => spec?.taint?.effect ?? ''),
+  text('TimeAdded', ({ spec }, now) => (spec?.taint?.timeAdded ? since(spec.taint.timeAdded, now) : '')),
   ageColumn,
 ];

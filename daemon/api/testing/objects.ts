@@ -159,6 +159,9 @@ export const oneOfEach: Readonly<Record<string, object>> = {
   },
   'rbac.authorization.k8s.io/roles': { rules: [{ verbs: ['get'], apiGroups: [''], resources: ['pods'] }] },
   'resource.k8s.io/deviceclasses': { spec: { selectors: [{ cel: { expression: 'device.driver == "x"' } }] } },
+  'resource.k8s.io/devicetaintrules': {
+    spec: { deviceSelector: { driver: 'x.example.com' }, taint: { key: 'worn', effect: 'NoSchedule' } },
+  },
   'resource.k8s.io/resourceclaims': { spec: { devices } },
   'resource.k8s.io/resourceclaimtemplates': { spec: { spec: { devices } } },
   'resource.k8s.io/resourceslices': {
@@ -170,6 +173,9 @@ export const oneOfEach: Readonly<Record<string, object>> = {
     },
   },
   'scheduling.k8s.io/priorityclasses': { value: 1000, description: 'x' },
+  'storagemigration.k8s.io/storageversionmigrations': {
+    spec: { resource: { group: 'example.com', resource: 'boxes' } },
+  },
   'storage.k8s.io/csidrivers': { spec: { attachRequired: false } },
   'storage.k8s.io/csinodes': { spec: { drivers: [{ name: 'd.example.com', nodeID: 'n' }] } },
   'storage.k8s.io/csistoragecapacities': { storageClassName: 'x', capacity: '1Gi' },

@@ -42,10 +42,12 @@ import type { NameCheck } from './object-meta.ts';
 import { validateDisruptionBudget, validateDisruptionStatus } from './policy/disruption-budgets.ts';
 import * as rbac from './rbac/rbac.ts';
 import { validateResourceClaimStatus } from './resource/device-allocation.ts';
+import { validateDeviceTaintRule, validateDeviceTaintRuleStatus } from './resource/device-taint-rules.ts';
 import * as devices from './resource/devices.ts';
 import * as slices from './resource/resource-slices.ts';
 import { validatePriorityClass, validatePriorityClassUpdate } from './scheduling/priority-classes.ts';
 import * as storage from './storage/storage.ts';
+import * as migrations from './storagemigration/migrations.ts';
 
 type Validate = (object: never, errors: Errors) => void;
 /** `writer`: the user whose request it is. */
@@ -264,6 +266,10 @@ const rules: Readonly<Record<string, KindRules>> = {
   },
   'rbac.authorization.k8s.io/roles': { name: pathSegment, validate: rbac.validateRole },
   'resource.k8s.io/deviceclasses': { validate: devices.validateDeviceClass },
+  'resource.k8s.io/devicetaintrules': {
+    validate: validateDeviceTaintRule,
+    validateStatusUpdate: validateDeviceTaintRuleStatus,
+  },
   'resource.k8s.io/resourceclaims': {
     validate: devices.validateResourceClaim,
     validateUpdate: devices.validateResourceClaimUpdate,
@@ -300,6 +306,11 @@ const rules: Readonly<Record<string, KindRules>> = {
   'storage.k8s.io/volumeattributesclasses': {
     validate: storage.validateAttributesClass,
     validateUpdate: storage.validateAttributesClassUpdate,
+  },
+  'storagemigration.k8s.io/storageversionmigrations': {
+    validate: migrations.validateMigration,
+    validateUpdate: migrations.validateMigrationUpdate,
+    validateStatusUpdate: migrations.validateMigrationStatus,
   },
 };
 

@@ -24,6 +24,7 @@ import { keyPairProblem } from './core/key-pair-warnings.ts';
 import { warnOfLabel, warnOfLabels, warnOfTerm } from './core/node-label-warnings.ts';
 import { podWarnings, templateWarnings, warnOfPodName } from './core/pod-warnings.ts';
 import { warnOfClaim, warnOfSource } from './core/volume-warnings.ts';
+import { deviceTaintRuleWarnings } from './resource/device-taint-rules.ts';
 
 type Warn = (object: never, old: never | undefined) => string[];
 
@@ -178,6 +179,7 @@ const byResource: Readonly<Record<string, Warn>> = {
   ],
   '/persistentvolumes': ofVolume,
   '/nodes': ofNode,
+  'resource.k8s.io/devicetaintrules': deviceTaintRuleWarnings,
   '/endpoints': ({ subsets = [] }: Endpoints) =>
     subsets.flatMap((subset, index) =>
       (['addresses', 'notReadyAddresses'] as const).flatMap((list) =>

@@ -20,3 +20,25 @@ t.test('a claim that is made again waits until its namesake is unprepared', asyn
   await claims.release('old');
   await t.resolves(claims.prepare(user()));
 });
+
+t.test('a driver is not called for an operation that all its devices skip', async (t) => {
+  const result = (driver, device, skipNodeOperations?) => ({ driver, pool: 'p', device, skipNodeOperations });
+  const results = [
+    result('absent', 'a', ['*']),
+    result('once', 'a', ['NodeUnprepareResources']),
+    result('mixed', 'a', ['*']),
+    result('mixed', 'b'),
+  ];
+  const status = { allocation: { devices: { results } }, reservedFor: [{ resource: 'pods', name: 'p', uid: 'u' }] };
+  const calls = [];
+  const get = async (name) => ({
+    name,
+    prepare: async () => calls.push(`prepare ${name}`) && [],
+    unprepare: async () => calls.push(`unprepare ${name}`),
+  });
+  const prepared = new PreparedClaims(join(t.testdir(), 'claims.json'), createLogger('test', 'silent'));
+  const claims = new ClaimManager({ get: async () => ({ metadata: { uid: 'c' }, status }) }, { get }, prepared);
+  await claims.prepare(pod('p', { resourceClaims: [{ name: 'c', resourceClaimName: 'gpu' }] }, { uid: 'u' }));
+  await claims.release('u');
+  t.same(calls, ['prepare once', 'prepare mixed', 'unprepare mixed']);
+});

@@ -1,6 +1,14 @@
 import type { Claim } from '../../../proto/generated/dra/v1/api.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
-import { awaitsClaim, claimNameOf, deviceId, isReservedFor, ownerProblem } from '../../apimachinery/resource-claims.ts';
+import {
+  awaitsClaim,
+  claimNameOf,
+  deviceId,
+  isReservedFor,
+  type NodeOperation,
+  ownerProblem,
+  skipsOperation,
+} from '../../apimachinery/resource-claims.ts';
 import type { Container, Pod, PodResourceClaim } from '../../apimachinery/types/core-v1.ts';
 import { resourceclaims } from '../../apimachinery/types/resources.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -15,7 +23,10 @@ export interface ClaimedDevices {
   readonly devices: readonly PreparedDevice[];
 }
 
-const driversOf = ({ allocated }: PreparedClaim): string[] => [...new Set(allocated.map(({ driver }) => driver))];
+/** The drivers that need the call for any of the claim's devices. */
+const driversOf = ({ allocated }: PreparedClaim, operation: NodeOperation): string[] => [
+  ...new Set(allocated.filter((one) => !skipsOperation(one, operation)).map(({ driver }) => driver)),
+];
 
 /** Has DRA drivers prepare a claim's devices before its first pod on this node starts, and unprepare them after the last. */
 export class ClaimManager {
@@ -88,11 +99,14 @@ export class ClaimManager {
         `ResourceClaim ${name} is not allocated; only the scheduler allocates, so create the pod without spec.nodeName`,
       );
     if (!isReservedFor(claim, pod)) throw new Error(`ResourceClaim ${name} is not reserved for this pod`);
-    const allocated = (allocation.devices?.results ?? []).map(({ driver, pool, device, adminAccess, shareID }) => ({
-      driver,
-      id: deviceId(driver, pool, device),
-      isExclusive: adminAccess !== true && shareID === undefined,
-    }));
+    const allocated = (allocation.devices?.results ?? []).map(
+      ({ driver, pool, device, adminAccess, shareID, skipNodeOperations }) => ({
+        driver,
+        id: deviceId(driver, pool, device),
+        isExclusive: adminAccess !== true && shareID === undefined,
+        ...(skipNodeOperations && { skipNodeOperations }),
+      }),
+    );
     return { claim: { namespace, name, uid: claim.metadata.uid ?? '' }, podUids: [], allocated };
   }
 
@@ -120,7 +134,9 @@ export class ClaimManager {
     const { uid } = wanted.claim;
     const isFresh = this.#fresh.has(uid);
     // A pod whose driver never came can be deleted without that driver.
-    const drivers = isFresh ? [] : await Promise.all(driversOf(wanted).map((name) => this.#drivers.get(name)));
+    const drivers = isFresh
+      ? []
+      : await Promise.all(driversOf(wanted, 'NodePrepareResources').map((name) => this.#drivers.get(name)));
     this.#refuseConflict(wanted);
     const known = this.#prepared.get(uid) ?? { ...wanted, podUids: [], devices: undefined };
     const prepared = { ...known, podUids: [...new Set([...known.podUids, podUid])] };
@@ -138,7 +154,8 @@ export class ClaimManager {
     const prepared = this.#prepared.get(uid);
     if (prepared?.podUids.every((other) => other === podUid)) {
       this.#fresh.delete(uid);
-      for (const name of driversOf(prepared)) await (await this.#drivers.get(name)).unprepare(prepared.claim);
+      for (const name of driversOf(prepared, 'NodeUnprepareResources'))
+        await (await this.#drivers.get(name)).unprepare(prepared.claim);
     }
     this.#prepared.removePod(uid, podUid);
   }

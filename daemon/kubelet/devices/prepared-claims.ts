@@ -12,7 +12,12 @@ export interface PreparedClaim {
   readonly claim: Claim;
   readonly podUids: readonly string[];
   /** The allocation's results, as the claim had them. */
-  readonly allocated: readonly { readonly driver: string; readonly id: string; readonly isExclusive: boolean }[];
+  readonly allocated: readonly {
+    readonly driver: string;
+    readonly id: string;
+    readonly isExclusive: boolean;
+    readonly skipNodeOperations?: readonly string[];
+  }[];
   /** Absent until all drivers have answered. */
   readonly devices?: readonly PreparedDevice[] | undefined;
 }

@@ -8,7 +8,10 @@ import type {
 import type { Choice } from './allocator.ts';
 import { covers } from './requests.ts';
 
-function resultOf({ alternative: { name, wanted }, device: { pool, device } }: Choice): DeviceRequestAllocationResult {
+function resultOf({
+  alternative: { name, wanted },
+  device: { pool, device, skipNodeOperations },
+}: Choice): DeviceRequestAllocationResult {
   return {
     request: name,
     driver: pool.driver,
@@ -16,6 +19,7 @@ function resultOf({ alternative: { name, wanted }, device: { pool, device } }: C
     device: device.name,
     ...(wanted.adminAccess === true ? { adminAccess: true } : {}),
     ...(wanted.tolerations?.length ? { tolerations: wanted.tolerations } : {}),
+    ...(skipNodeOperations?.length ? { skipNodeOperations } : {}),
   };
 }
 

@@ -1,7 +1,6 @@
-import { equalJson } from '../../apimachinery/json-value.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { Node } from '../../apimachinery/types/core-v1.ts';
-import type { DeviceConstraint } from '../../apimachinery/types/resource-v1.ts';
+import type { DeviceAttribute, DeviceConstraint } from '../../apimachinery/types/resource-v1.ts';
 import { countersSuffice } from './counters.ts';
 import { type Pool, type PoolDevice, reaches } from './pools.ts';
 import { type Alternative, asksFor, qualified, toleratesDevice } from './requests.ts';
@@ -32,8 +31,17 @@ interface Offer {
   readonly problem?: string;
 }
 
+const isAdmin = ({ wanted }: Alternative): boolean => wanted.adminAccess === true;
+
+/** An attribute's values, each with its type. A single value counts as a list of one. */
+function valuesOf(attribute: DeviceAttribute = {}): string[] {
+  return Object.entries(attribute).flatMap(([type, value]) =>
+    [value].flat().map((one) => `${type.replace(/s$/, '')} ${one}`),
+  );
+}
+
 const isAvailable = (alternative: Alternative, device: PoolDevice, { isAllocated }: SearchInput): boolean =>
-  alternative.wanted.adminAccess === true || !isAllocated(device.id);
+  isAdmin(alternative) || !isAllocated(device.id);
 
 function offerOfAll(alternative: Alternative, devices: readonly PoolDevice[], input: SearchInput): Offer {
   const request = `claim ${keyOf(alternative.claim)}, request ${alternative.name}`;
@@ -112,37 +120,38 @@ class Search {
   }
 
   #fits(alternative: Alternative, device: PoolDevice): boolean {
-    const isAdmin = alternative.wanted.adminAccess === true;
     const isTaken = this.chosen.some(
-      (other) => other.device === device && (!isAdmin || other.alternative.claim === alternative.claim),
+      (other) =>
+        other.device === device &&
+        (other.alternative.claim === alternative.claim || !(isAdmin(alternative) || isAdmin(other.alternative))),
     );
     return (
       !isTaken &&
       alternative.constraints.every((constraint) => this.#meets(constraint, device)) &&
-      (isAdmin || this.#hasCounters(device))
+      (isAdmin(alternative) || this.#hasCounters(device))
     );
   }
 
   #meets(constraint: DeviceConstraint, device: PoolDevice): boolean {
     const name = constraint.matchAttribute ?? constraint.distinctAttribute ?? '';
-    const attributeOf = (one: PoolDevice) => qualified(one.device.attributes, one.pool.driver, name);
-    const value = attributeOf(device);
-    const mustEqual = constraint.matchAttribute !== undefined;
-    return (
-      value !== undefined &&
-      this.chosen.every(
-        (other) =>
-          !other.alternative.constraints.includes(constraint) ||
-          equalJson(attributeOf(other.device), value) === mustEqual,
-      )
-    );
+    const valuesOn = (one: PoolDevice): string[] => valuesOf(qualified(one.device.attributes, one.pool.driver, name));
+    const values = valuesOn(device);
+    const others = this.chosen
+      .filter(({ alternative }) => alternative.constraints.includes(constraint))
+      .map((other) => valuesOn(other.device));
+    this.#input.budget.spend(Math.max(0, values.length - 1) * others.flat().length);
+    // Matching devices have a value in common. Distinct ones share none.
+    if (constraint.matchAttribute !== undefined)
+      return values.some((value) => others.every((other) => other.includes(value)));
+    return values.length > 0 && !values.some((value) => others.some((other) => other.includes(value)));
   }
 
   #hasCounters(device: PoolDevice): boolean {
     if (!device.device.consumesCounters?.length) return true;
     const { devices } = device.pool;
     const { budget, isAllocated } = this.#input;
-    const inUse = devices.filter((one) => isAllocated(one.id) || this.chosen.some((other) => other.device === one));
+    const taken = this.chosen.filter(({ alternative }) => !isAdmin(alternative));
+    const inUse = devices.filter((one) => isAllocated(one.id) || taken.some((other) => other.device === one));
     budget.spend(5 * devices.length + 20 * inUse.length);
     return countersSuffice(device, inUse);
   }

@@ -1,7 +1,14 @@
+import { ruleSelects } from '../../apimachinery/device-taints.ts';
 import { nodeMatchesTerm } from '../../apimachinery/node-selector.ts';
 import { deviceId } from '../../apimachinery/resource-claims.ts';
 import type { Node, NodeSelector } from '../../apimachinery/types/core-v1.ts';
-import type { CounterSet, Device, ResourceSlice } from '../../apimachinery/types/resource-v1.ts';
+import type {
+  CounterSet,
+  Device,
+  DeviceTaint,
+  DeviceTaintRule,
+  ResourceSlice,
+} from '../../apimachinery/types/resource-v1.ts';
 import type { Informer } from '../../client/informer.ts';
 
 /** Which nodes can reach a device. */
@@ -12,6 +19,10 @@ export interface PoolDevice {
   readonly pool: Pool;
   readonly device: Device;
   readonly reach: Reach;
+  /** That of its slice. */
+  readonly skipNodeOperations: string[] | undefined;
+  /** Its own, and those of DeviceTaintRules. */
+  readonly taints: readonly DeviceTaint[];
 }
 
 /** The newest generation of the ResourceSlices that have one driver and pool name. */
@@ -39,7 +50,7 @@ export function reaches({ nodeName, nodeSelector, allNodes }: Reach, node: Node)
   return nodeSelector === undefined ? allNodes === true : selectsNode(nodeSelector, node);
 }
 
-function poolOf(all: readonly ResourceSlice[]): Pool {
+function poolOf(all: readonly ResourceSlice[], rules: readonly DeviceTaintRule[]): Pool {
   const generation = all.reduce((newest, { spec }) => Math.max(newest, Number(spec.pool.generation ?? 0)), 0);
   const slices = all
     .filter(({ spec }) => Number(spec.pool.generation ?? 0) === generation)
@@ -68,6 +79,11 @@ function poolOf(all: readonly ResourceSlice[]): Pool {
         pool,
         device,
         reach: spec.perDeviceNodeSelection === true ? device : spec,
+        skipNodeOperations: spec.skipNodeOperations,
+        taints: rules
+          .filter((rule) => ruleSelects(rule, { driver, pool: name, device: device.name }))
+          .map((rule) => rule.spec.taint)
+          .concat(device.taints ?? []),
       });
   return pool;
 }
@@ -75,9 +91,11 @@ function poolOf(all: readonly ResourceSlice[]): Pool {
 /** The pools as they are during one scheduling attempt. */
 export class Pools {
   readonly #slices: Informer<ResourceSlice>;
+  readonly #rules: readonly DeviceTaintRule[];
   readonly #pools = new Map<string, Pool>();
 
-  constructor(slices: Informer<ResourceSlice>) {
+  constructor(slices: Informer<ResourceSlice>, rules: readonly DeviceTaintRule[]) {
+    this.#rules = rules;
     this.#slices = slices;
     slices.addIndex(byPool, (slice) => [poolKeyOf(slice)]);
     slices.addIndex(byNode, ({ spec }) => [spec.nodeName ?? '']);
@@ -92,6 +110,6 @@ export class Pools {
     const keys = new Set([...lister.byIndex(byNode, node.metadata.name ?? ''), ...shared].map(poolKeyOf));
     return [...keys]
       .sort()
-      .map((key) => this.#pools.getOrInsertComputed(key, () => poolOf(lister.byIndex(byPool, key))));
+      .map((key) => this.#pools.getOrInsertComputed(key, () => poolOf(lister.byIndex(byPool, key), this.#rules)));
   }
 }

@@ -72,6 +72,6 @@ export function asksFor(
   return byClaim === true ? hasCapacity(wanted, device) : byClaim;
 }
 
-export function toleratesDevice({ wanted }: Alternative, { device }: PoolDevice): boolean {
-  return untoleratedTaint(device.taints, wanted.tolerations, repellingEffects) === undefined;
+export function toleratesDevice({ wanted }: Alternative, { taints }: PoolDevice): boolean {
+  return untoleratedTaint(taints, wanted.tolerations, repellingEffects) === undefined;
 }

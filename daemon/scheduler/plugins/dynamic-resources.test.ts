@@ -1,7 +1,14 @@
 import * as fc from 'fast-check';
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { deviceclasses, nodes, pods, resourceclaims, resourceslices } from '../../apimachinery/types/resources.ts';
+import {
+  deviceclasses,
+  devicetaintrules,
+  nodes,
+  pods,
+  resourceclaims,
+  resourceslices,
+} from '../../apimachinery/types/resources.ts';
 import { FakeClient } from '../../client/testing/fake-client.ts';
 import { ManualClock } from '../../lib/testing/manual-clock.ts';
 import { cel, driver, exactly, node, podWithClaims, slice } from '../testing/device-objects.ts';
@@ -240,4 +247,73 @@ t.test('a capacity request selects a device that has as much', async (t) => {
     waiting: [claimingPod('a')],
   });
   t.same(await devicesOf('a'), ['d1']);
+});
+
+t.test('a DeviceTaintRule keeps claims off the devices that it selects, until it goes', async (t) => {
+  const tolerant = { requests: [exactly('r', { tolerations: [{ key: 'worn', operator: 'Exists' }] })] };
+  const claims = [claim('first'), claim('second'), claim('tolerant', tolerant)];
+  const { client, devicesOf } = await cluster(t, { slices: [slice('one', ['a', 'b', 'c'])], claims });
+  const taint = { key: 'worn', effect: 'NoSchedule' };
+  for (const [name, deviceSelector] of Object.entries({
+    a: { device: 'a' },
+    b: { driver, device: 'b' },
+    none: undefined,
+  }))
+    await client.create(devicetaintrules, { metadata: { name }, spec: { deviceSelector, taint } });
+  for (const name of ['first', 'second', 'tolerant']) {
+    await client.settle();
+    await client.create(pods, claimingPod(name));
+  }
+  t.same(await Promise.all(['first', 'second', 'tolerant'].map(devicesOf)), [['c'], [], ['a']]);
+  await client.delete(devicetaintrules, { name: 'b' });
+  t.same(await devicesOf('second'), ['b']);
+});
+
+const sliceOf = (devices, more = {}) => {
+  const { metadata, spec } = slice('one', []);
+  return { metadata, spec: { ...spec, devices, ...more } };
+};
+
+t.test('admin access takes neither the device nor its counters from a later claim of the pod', async (t) => {
+  const consumesCounters = [{ counterSet: 'chip', counters: { memory: { value: '1' } } }];
+  const pool = { ...slice('one', []).spec.pool, resourceSliceCount: 2 };
+  const sharedCounters = [{ name: 'chip', counters: { memory: { value: '1' } } }];
+  const { devicesOf } = await cluster(t, {
+    slices: [
+      sliceOf([{ name: 'a', consumesCounters }], { pool }),
+      { ...sliceOf(undefined, { pool, sharedCounters }), metadata: { name: 'counters' } },
+    ],
+    claims: [claim('admin', { requests: [exactly('r', { adminAccess: true })] }), claim('user')],
+    waiting: [claimingPod('p', ['admin', 'user'])],
+  });
+  t.same([await devicesOf('admin'), await devicesOf('user')], [['a'], ['a']]);
+});
+
+t.test('constraints compare lists as sets, and a result has the skipped operations of its slice', async (t) => {
+  const numa = { a: { ints: [0, 1] }, b: { ints: [1, 2] }, c: { ints: [0, 2] }, d: { int: 1 }, e: { int: 3 } };
+  const devices = Object.entries(numa).map(([name, value]) => ({ name, attributes: { numa: value } }));
+  for (const [constraint, count, expected] of [
+    ['matchAttribute', 3, ['a', 'b', 'd']],
+    ['distinctAttribute', 2, ['a', 'e']],
+  ]) {
+    const { devicesOf, get } = await cluster(t, {
+      slices: [sliceOf(devices, { skipNodeOperations: ['*'] })],
+      claims: [claim('p', { requests: [exactly('r', { count })], constraints: [{ [constraint]: `${driver}/numa` }] })],
+      waiting: [claimingPod('p')],
+    });
+    t.same(await devicesOf('p'), expected, constraint);
+    t.same((await get(resourceclaims, 'p')).status.allocation.devices.results[0].skipNodeOperations, ['*']);
+  }
+});
+
+t.test('a selector finds a value in a list, or alone', async (t) => {
+  const numa = { a: { ints: [0, 2] }, b: { ints: [1, 2] }, c: { int: 0 }, d: { int: 1 } };
+  const devices = Object.entries(numa).map(([name, value]) => ({ name, attributes: { numa: value } }));
+  const selectors = [{ cel: { expression: `device.attributes["${driver}"].numa.includes(1)` } }];
+  const { devicesOf } = await cluster(t, {
+    slices: [sliceOf(devices)],
+    claims: [claim('p', { requests: [exactly('r', { count: 2, selectors })] })],
+    waiting: [claimingPod('p')],
+  });
+  t.same(await devicesOf('p'), ['b', 'd']);
 });

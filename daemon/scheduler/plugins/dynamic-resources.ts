@@ -86,7 +86,7 @@ class ClaimFilter implements NodeFilter {
     this.#requests = claims.flatMap(({ claim, allocation }) =>
       allocation === undefined ? requestsOf(claim, listers.deviceClasses.lister) : [],
     );
-    this.#pools = new Pools(listers.resourceSlices);
+    this.#pools = new Pools(listers.resourceSlices, listers.deviceTaintRules.lister.list());
     this.#isAllocated = cache.assumedClaims.allocatedDevices(listers.resourceClaims);
   }
 

@@ -147,11 +147,11 @@ function validateHealth(
 function validateClaimStatuses({ spec, status }: Pod, errors: Errors): void {
   const statuses = status?.resourceClaimStatuses ?? [];
   for (const [index, { name, resourceClaimName }] of statuses.entries()) {
-    const field = `status.resourceClaimStatuses[${index}].name`;
+    const field = `status.resourceClaimStatuses[${index}]`;
     if (!spec.resourceClaims?.some((claim) => claim.name === name))
-      invalid(errors, field, name, 'must match the name of an entry in `spec.resourceClaims`');
+      invalid(errors, `${field}.name`, name, 'must match the name of an entry in `spec.resourceClaims`');
     if (resourceClaimName !== undefined)
-      invalidAll(errors, field, resourceClaimName, dns1123Subdomain(resourceClaimName));
+      invalidAll(errors, `${field}.resourceClaimName`, resourceClaimName, dns1123Subdomain(resourceClaimName));
   }
   refuseRepeated(
     statuses.map(({ name }) => name),

@@ -64,7 +64,7 @@ function validateRange(
   const next = min.add(step);
   if (next.compare(whole) > 0) refuse('step', step, `one step ${next} is larger than capacity value: ${whole}`);
   for (const value of max === undefined ? [standard] : [standard, max]) {
-    if ((value.value() - min.value()) % step.value() === 0n) continue;
+    if ((value.nanos - min.nanos) % step.nanos === 0n) continue;
     refuse('step', value, `value is not a multiple of a given step (${step}) from (${min})`);
   }
 }

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { startingWith } from '../../../lib/testing/starting-with.ts';
 import { create, update, updateStatus } from '../testing/rules.ts';
 
 const exactly = { deviceClassName: 'gpu' };
@@ -118,4 +119,50 @@ t.test('slices of devices', async (t) => {
   t.same(update('resourceslices', slice({}), slice({ driver: 'other.example.com' })), [
     'spec.driver: Invalid value: "other.example.com": field is immutable',
   ]);
+});
+
+t.test('rules that taint devices', async (t) => {
+  const taint = { key: 'worn', effect: 'None' };
+  const refused = (deviceSelector) => create('devicetaintrules', { spec: { deviceSelector, taint } });
+  t.same(refused({ driver: 'gpu.example.com', pool: 'a/b', device: 'c' }), []);
+  t.same(refused({ all: true, pool: 'a' }), ['spec.deviceSelector.pool: Forbidden: may not be set when all is set']);
+  t.same(refused({ all: false }), ['spec.deviceSelector.all: Invalid value: false: must not be equal to false']);
+  t.same(refused({ pool: '' }), ['spec.deviceSelector.pool: Required value']);
+  t.match(create('devicetaintrules', {}), startingWith(/^spec.taint.key: Invalid value/));
+});
+
+t.test('slices by the rules of 1.38', async (t) => {
+  const pool = { name: 'p', resourceSliceCount: 1 };
+  const slice = (device, more = { nodeName: 'n' }) => ({
+    spec: { driver: 'gpu.example.com', pool, devices: [{ name: 'a', ...device }], ...more },
+  });
+  const refused = (device, more?) => create('resourceslices', slice(device, more));
+  const slashes = { attributes: { 'a/b/c': { int: 1 } } };
+  t.match(refused(slashes), [/must not contain more than one slash$/]);
+  t.same(update('resourceslices', slice(slashes), slice(slashes)), [], 'a stored slice can still be updated');
+
+  const term = { matchExpressions: [{ key: 'a', operator: 'Exists' }] };
+  t.match(refused({ nodeSelector: { nodeSelectorTerms: [term, term] } }, { perDeviceNodeSelection: true }), [
+    /^spec.devices\[0\].nodeSelector.nodeSelectorTerms: .* must have exactly one node selector term$/,
+  ]);
+  t.match(refused({}, { nodeName: 'n', skipNodeOperations: ['NodePrepareResources'] }), [/cannot be skipped unless/]);
+  t.match(refused({ nodeAllocatableResources: { cpu: { overhead: { perPod: '1' } } } }), [
+    /Resources: Forbidden: Balsa/,
+  ]);
+
+  const shared = (standard) => ({
+    allowMultipleAllocations: true,
+    capacity: { c: { value: '4', requestPolicy: { default: standard, validRange: { min: '0', step: '500m' } } } },
+  });
+  t.same(refused(shared('1500m')), []);
+  t.match(refused(shared('1200m')), [/not a multiple of a given step/]);
+});
+
+t.test("an error in a pod's status names the field with the claim's name", async (t) => {
+  const spec = {
+    containers: [{ name: 'c', image: 'i' }],
+    resourceClaims: [{ name: 'g', resourceClaimTemplateName: 't' }],
+  };
+  const status = { resourceClaimStatuses: [{ name: 'g', resourceClaimName: 'No' }] };
+  t.match(updateStatus('pods', { spec }, {}, status), [/^status.resourceClaimStatuses\[0\].resourceClaimName: /]);
 });

@@ -1,5 +1,5 @@
 import { deviceSelectorProblem } from '../../../apimachinery/cel/device-selector.ts';
-import { isObject } from '../../../apimachinery/json-value.ts';
+import { equalJson, isObject } from '../../../apimachinery/json-value.ts';
 import { labelKeyErrors, labelValueErrors } from '../../../apimachinery/label-syntax.ts';
 import { aboveZero, cIdentifier, dns1123Label, dns1123Subdomain } from '../../../apimachinery/name-syntax.ts';
 import type {
@@ -65,8 +65,10 @@ function validateIdentifier(name: string, field: string, errors: Errors): void {
 /** A name in the domain of a driver, such as `gpu.example.com/memory`; without a domain it is in the device's own. */
 export function validateQualifiedName(name: string, field: string, errors: Errors): void {
   const parts = name.split('/');
-  // Upstream does not look at names with more slashes.
-  if (parts.length > 2) return;
+  if (parts.length > 2) {
+    invalid(errors, field, name, 'must not contain more than one slash');
+    return;
+  }
   const [id, domain] = parts.reverse() as [string, string?];
   if (domain === '') invalid(errors, field, '', 'the domain must not be empty');
   else if (domain !== undefined) validateDriverName(domain, field, errors);
@@ -214,7 +216,7 @@ export function validateResourceClaimTemplateUpdate(
   old: ResourceClaimTemplate,
   errors: Errors,
 ): void {
-  validateResourceClaimTemplate(template, errors);
+  if (!equalJson(template.spec, old.spec)) validateResourceClaimTemplate(template, errors);
   validateImmutable(template.spec, old.spec, 'spec', errors);
 }
 

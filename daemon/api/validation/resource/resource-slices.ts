@@ -1,9 +1,12 @@
+import { equalJson } from '../../../apimachinery/json-value.ts';
 import { aboveZero, dns1123Label, dns1123Subdomain } from '../../../apimachinery/name-syntax.ts';
+import { skipsOperation } from '../../../apimachinery/resource-claims.ts';
+import type { NodeSelector } from '../../../apimachinery/types/core-v1.ts';
 import type { CounterSet, Device, DeviceAttribute, ResourceSlice } from '../../../apimachinery/types/resource-v1.ts';
 import { validateImmutable } from '../apps/workloads.ts';
 import { validateNodeSelector } from '../core/scheduling.ts';
 import { validateDriverName } from '../core/volumes.ts';
-import { type Errors, invalid, invalidAll, required, tooLong } from '../field-error.ts';
+import { type Errors, forbidden, invalid, invalidAll, refuseRepeated, required, tooLong } from '../field-error.ts';
 import { validateCapacity } from './device-capacities.ts';
 import { validateBinding, validateConsumption, validateCounterSet, validateTaint } from './device-parts.ts';
 import { validateList, validateQualifiedName } from './devices.ts';
@@ -79,6 +82,18 @@ function validateDevice(device: Device, isPlacedByDevice: boolean, field: string
   );
   validateDevicePlace(device, isPlacedByDevice, field, errors);
   validateBinding(device, field, errors);
+  if (Object.keys(device.nodeAllocatableResources ?? {}).length > 0) {
+    const why = "Balsa does not count devices against a node's CPU and memory: turn this off in the driver";
+    forbidden(errors, `${field}.nodeAllocatableResources`, why);
+  }
+}
+
+/** The selectors of a claim's devices are merged into one term. */
+function validateOneTerm(selector: NodeSelector, field: string, errors: Errors): void {
+  validateNodeSelector(selector, field, errors);
+  const terms = selector.nodeSelectorTerms ?? [];
+  if (terms.length !== 1)
+    invalid(errors, `${field}.nodeSelectorTerms`, terms, 'must have exactly one node selector term');
 }
 
 /** Where one device is, if its slice leaves that to each device. */
@@ -93,7 +108,7 @@ function validateDevicePlace(device: Device, isPlacedByDevice: boolean, field: s
   }
   if (nodeName === '') invalid(errors, `${field}.nodeName`, nodeName, 'must not be empty');
   else if (nodeName !== undefined) invalidAll(errors, `${field}.nodeName`, nodeName, dns1123Subdomain(nodeName));
-  if (nodeSelector !== undefined) validateNodeSelector(nodeSelector, `${field}.nodeSelector`, errors);
+  if (nodeSelector !== undefined) validateOneTerm(nodeSelector, `${field}.nodeSelector`, errors);
   if (allNodes === false) invalid(errors, `${field}.allNodes`, false, 'must be either unset or set to true');
   const set = (['nodeName', 'nodeSelector', 'allNodes'] as const).filter((name) => device[name]);
   const message =
@@ -114,13 +129,7 @@ function validatePlace(spec: ResourceSlice['spec'], errors: Errors): void {
   if (nodeName === '') {
     invalid(errors, 'spec.nodeName', nodeName, 'must be either unset or set to a non-empty string');
   } else if (nodeName !== undefined) invalidAll(errors, 'spec.nodeName', nodeName, dns1123Subdomain(nodeName));
-  if (nodeSelector !== undefined) {
-    validateNodeSelector(nodeSelector, 'spec.nodeSelector', errors);
-    const terms = nodeSelector.nodeSelectorTerms ?? [];
-    if (terms.length !== 1) {
-      invalid(errors, 'spec.nodeSelector.nodeSelectorTerms', terms, 'must have exactly one node selector term');
-    }
-  }
+  if (nodeSelector !== undefined) validateOneTerm(nodeSelector, 'spec.nodeSelector', errors);
   for (const name of ['allNodes', 'perDeviceNodeSelection'] as const) {
     if (spec[name] === false) invalid(errors, `spec.${name}`, false, 'must be either unset or set to true');
   }
@@ -130,14 +139,32 @@ function validatePlace(spec: ResourceSlice['spec'], errors: Errors): void {
   else if (set.length > 1) invalid(errors, 'spec', `{${set.join(', ')}}`, `${message}, but multiple fields are set`);
 }
 
-export function validateResourceSlice({ spec = {} as ResourceSlice['spec'] }: ResourceSlice, errors: Errors): void {
+export function validatePoolName(name: string, field: string, errors: Errors): void {
+  if (name === '') required(errors, field);
+  else {
+    if (name.length > mostPoolNameLength) tooLong(errors, field, mostPoolNameLength);
+    for (const part of name.split('/')) invalidAll(errors, field, part, dns1123Subdomain(part));
+  }
+}
+
+function validateSkipped(spec: ResourceSlice['spec'], errors: Errors): void {
+  const field = 'spec.skipNodeOperations';
+  refuseRepeated(spec.skipNodeOperations ?? [], field, errors);
+  if (skipsOperation(spec, 'NodePrepareResources') && !skipsOperation(spec, 'NodeUnprepareResources')) {
+    const why = 'NodePrepareResources cannot be skipped unless NodeUnprepareResources is also skipped';
+    invalid(errors, field, spec.skipNodeOperations, why);
+  }
+}
+
+/** Devices that are as in `old` are not judged by rules that came later. */
+export function validateResourceSlice(
+  { spec = {} as ResourceSlice['spec'] }: ResourceSlice,
+  errors: Errors,
+  old?: ResourceSlice,
+): void {
   validateDriverName(spec.driver, 'spec.driver', errors);
   const { name = '', resourceSliceCount = 0, generation = 0 } = spec.pool ?? {};
-  if (name === '') required(errors, 'spec.pool.name');
-  else {
-    if (name.length > mostPoolNameLength) tooLong(errors, 'spec.pool.name', mostPoolNameLength);
-    for (const part of name.split('/')) invalidAll(errors, 'spec.pool.name', part, dns1123Subdomain(part));
-  }
+  validatePoolName(name, 'spec.pool.name', errors);
   if (resourceSliceCount <= 0) invalid(errors, 'spec.pool.resourceSliceCount', resourceSliceCount, aboveZero);
   if (generation < 0) invalid(errors, 'spec.pool.generation', generation, 'must be greater than or equal to zero');
   validatePlace(spec, errors);
@@ -147,13 +174,15 @@ export function validateResourceSlice({ spec = {} as ResourceSlice['spec'] }: Re
   const most = spec.devices?.some(isAdvanced) ? mostAdvancedDevices : mostDevices;
   const isPlacedByDevice = spec.perDeviceNodeSelection === true;
   const validate = (device: Device, at: string) => validateDevice(device, isPlacedByDevice, at, errors);
-  validateList(spec.devices, most, 'spec.devices', errors, validate, (device) => device.name);
+  if (!equalJson(spec.devices, old?.spec.devices) || spec.perDeviceNodeSelection !== old?.spec.perDeviceNodeSelection)
+    validateList(spec.devices, most, 'spec.devices', errors, validate, (device) => device.name);
   const validateSet = (set: CounterSet, at: string) => validateCounterSet(set, at, errors);
   validateList(spec.sharedCounters, mostCounterSets, 'spec.sharedCounters', errors, validateSet, ({ name }) => name);
+  validateSkipped(spec, errors);
 }
 
 export function validateResourceSliceUpdate(slice: ResourceSlice, old: ResourceSlice, errors: Errors): void {
-  validateResourceSlice(slice, errors);
+  validateResourceSlice(slice, errors, old);
   // A request may leave out even the spec.
   const spec: Partial<ResourceSlice['spec']> = slice.spec ?? {};
   validateImmutable(spec.pool?.name, old.spec.pool?.name, 'spec.pool.name', errors);

@@ -99,6 +99,11 @@ export const lists: Library = {
     run: (list: List, value: Value) => BigInt(list.findLastIndex((item) => equal(item, value))),
     cost: walking,
   },
+  // For devices' attributes, which may be one value or a list.
+  '(dyn).includes(dyn): bool': {
+    run: (target: Value, value: Value) => has(isList(target) ? target : [target], value),
+    cost: walking,
+  },
   '(list(T)).slice(int, int): list(T)': {
     run: slice,
     ...making((list: Extent, from: Extent, to: Extent) =>
