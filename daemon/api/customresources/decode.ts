@@ -1,4 +1,5 @@
-import { type Decoded, DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
+import type { CustomSchema } from '../../apimachinery/codec/custom-schemas.ts';
+import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import { stringifyExact } from '../../apimachinery/exact-json.ts';
 import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { prune } from './coerce.ts';
@@ -8,8 +9,8 @@ import { fieldPath, type JsonSchema, propertySchema } from './json-schema.ts';
 const objectMeta = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 /** Decoder of the objects of a schema: metadata by its own type, all else pruned. */
-export function customDecoder(schema: JsonSchema): (value: unknown) => Decoded<object> {
-  return (value) => {
+export function customDecoder(schema: JsonSchema): CustomSchema['decode'] {
+  return (value, asSent = false) => {
     const seen = { keys: 0, hasWritten: false };
     const object = copyValue(value, seen) as Record<string, unknown>;
     if (seen.hasWritten) takeFractions(object);
@@ -17,13 +18,13 @@ export function customDecoder(schema: JsonSchema): (value: unknown) => Decoded<o
     const { metadata } = object;
     if (metadata === undefined || metadata === null) object['metadata'] = {};
     else {
-      const decoded = decodeObject<object>(objectMeta, metadata);
+      const decoded = decodeObject<object>(objectMeta, metadata, asSent);
       object['metadata'] = decoded.object;
       unknownFields.push(...decoded.unknownFields.map((field) => `metadata.${field}`));
     }
     prune(object, schema, true, '', unknownFields);
     unknownFields.sort();
-    coerceEmbedded(object, schema, '', unknownFields);
+    coerceEmbedded(object, schema, '', { unknown: unknownFields, asSent });
     return { object, unknownFields, keys: seen.keys };
   };
 }
@@ -43,11 +44,17 @@ function copyValue(value: unknown, seen: { keys: number; hasWritten: boolean }):
   return copy;
 }
 
+interface Coercion {
+  /** Collects the paths of unknown fields. */
+  readonly unknown: string[];
+  readonly asSent: boolean;
+}
+
 /** Metadata of embedded resources is typed too. */
-function coerceEmbedded(value: unknown, schema: JsonSchema | undefined, path: string, unknown: string[]): void {
+function coerceEmbedded(value: unknown, schema: JsonSchema | undefined, path: string, coercion: Coercion): void {
   if (schema === undefined) return;
   if (Array.isArray(value)) {
-    for (const [index, item] of value.entries()) coerceEmbedded(item, schema.items, `${path}[${index}]`, unknown);
+    for (const [index, item] of value.entries()) coerceEmbedded(item, schema.items, `${path}[${index}]`, coercion);
     return;
   }
   if (!isObject(value)) return;
@@ -59,16 +66,16 @@ function coerceEmbedded(value: unknown, schema: JsonSchema | undefined, path: st
       );
     }
     if (isObject(value['metadata']))
-      value['metadata'] = decodeMetadata(value['metadata'], fieldPath(path, 'metadata'), unknown);
+      value['metadata'] = decodeMetadata(value['metadata'], fieldPath(path, 'metadata'), coercion);
   }
   for (const name of Object.keys(value)) {
-    coerceEmbedded(value[name], propertySchema(schema, name), fieldPath(path, name), unknown);
+    coerceEmbedded(value[name], propertySchema(schema, name), fieldPath(path, name), coercion);
   }
 }
 
-function decodeMetadata(metadata: JsonObject, path: string, unknown: string[]): object {
+function decodeMetadata(metadata: JsonObject, path: string, { unknown, asSent }: Coercion): object {
   try {
-    const { object, unknownFields } = decodeObject<object>(objectMeta, metadata);
+    const { object, unknownFields } = decodeObject<object>(objectMeta, metadata, asSent);
     unknown.push(...unknownFields.map((field) => `${path}.${field}`));
     return object;
   } catch (error) {

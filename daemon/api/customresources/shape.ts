@@ -12,6 +12,12 @@ const scalars: Readonly<Record<string, Held>> = {
 
 /** How server-side apply sees a value of a schema: by its list and map types. */
 function shapeOfSchema(schema: JsonSchema | undefined): Shape {
+  const shape = structureOf(schema);
+  const takesNull = schema?.nullable === true || schema?.default !== undefined;
+  return shape.kind === 'leaf' || takesNull ? shape : { ...shape, refusesNull: true };
+}
+
+function structureOf(schema: JsonSchema | undefined): Shape {
   if (schema === undefined || schema['x-kubernetes-int-or-string'] === true) return leaf;
   if (schema.type === 'array') return listShape(schema);
   if (schema.type !== 'object') {

@@ -1,7 +1,7 @@
 import { ApiError, apiError } from '../../apimachinery/api-error.ts';
 import { decodeObject } from '../../apimachinery/codec/decode.ts';
 import { type Shape, shapeOfSchemaName } from '../../apimachinery/codec/value-shape.ts';
-import { isObject, type JsonObject } from '../../apimachinery/json-value.ts';
+import type { JsonObject } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { mergeApplied, pruneUnowned } from './apply-merge.ts';
 import {
@@ -38,7 +38,7 @@ export interface ApplyRequest<T extends KubernetesObject> {
   readonly config: T;
   /** The configuration before the path's name was put in; refusals name what was sent (default `config`). */
   readonly sent?: T;
-  /** The object's schema in `kubernetes-api.json`; empty for a custom resource. */
+  /** The object's schema in `kubernetes-api.json`, or the name of a custom resource's. */
   readonly definition: string;
   readonly manager: string;
   readonly subresource: string;
@@ -79,7 +79,7 @@ export function applyServerSide<T extends KubernetesObject>(request: ApplyReques
     fields,
     ...[...managers].filter(([other]) => other !== id).map(([, manager]) => manager.fields),
   ]);
-  pruneUnowned(merged, last, owned, shape);
+  pruneUnowned(merged, last, owned, shape, config);
 
   const comparison = compareObjects(before, merged, shape);
   // Fields that this endpoint does not write cause no conflict, even if the applied configuration sets them.
@@ -167,10 +167,6 @@ function refuseConflicts(managers: ReadonlyMap<string, Manager>, id: string, tou
 function typedPatch(whole: KubernetesObject, sent: KubernetesObject, definition: string, shape: Shape) {
   const value = whole as unknown as JsonObject;
   try {
-    if (definition === '') {
-      const config = withoutNulls(value);
-      return { config, fields: fieldsOf(config, shape) };
-    }
     const { object: config, unknownFields } = decodeObject<JsonObject>(definition, value, true);
     refuseUndeclared(value, shape, unknownFields);
     return { config, fields: fieldsOf(config, shape) };
@@ -178,14 +174,4 @@ function typedPatch(whole: KubernetesObject, sent: KubernetesObject, definition:
     if (error instanceof TypedPatchError) throw typedPatchFailure(sent, error.message);
     throw error;
   }
-}
-
-function withoutNulls(value: JsonObject): JsonObject {
-  const result: JsonObject = {};
-  for (const name in value) {
-    const item = value[name];
-    if (item === null || item === undefined) continue;
-    result[name] = isObject(item) ? withoutNulls(item) : item;
-  }
-  return result;
 }

@@ -20,6 +20,7 @@ export function mistypedFields(value: unknown, shape: Shape, path = ''): string[
   if (!Array.isArray(value)) return expected('list');
   return value.flatMap((item, index) => {
     if (shape.kind === 'set') return [];
+    if (item === null) return [`${path}: element ${index}: associative list with keys may not have a null element`];
     if (!isObject(item)) return [`${path}: element ${index}: associative list with keys may not have non-map elements`];
     const key = keyElement(shape, item);
     return key === undefined ? [] : mistypedFields(item, shape.element, path + elementText(key));

@@ -10,6 +10,14 @@ export function fieldsOf(value: JsonObject, shape: Shape): FieldSet {
   return childFields(value, shape, '') ?? emptySet;
 }
 
+/** Whether a field with this value can be owned, itself or by a part. A list whose elements have owners cannot while it is empty. */
+export function hasFields(value: unknown, shape: Shape): boolean {
+  if (Array.isArray(value)) return value.length > 0 || (shape.kind !== 'keyed' && shape.kind !== 'set');
+  if (!isObject(value) || shape.kind !== 'struct') return true;
+  const names = Object.keys(value);
+  return names.length === 0 || names.some((name) => hasFields(value[name], fieldOf(shape, name).shape));
+}
+
 function childFields(value: JsonObject, shape: Shape, path: string): Record<string, FieldSet> {
   const children: Record<string, FieldSet> = {};
   for (const name in value) {

@@ -3,8 +3,8 @@ import type { Shape } from './value-shape.ts';
 
 /** A custom resource's schema for the codec and server-side apply: the counterpart of an entry of `kubernetes-api.json`. */
 export interface CustomSchema {
-  /** A copy that holds only what the schema knows. Throws a `DecodeError`. */
-  readonly decode: (value: unknown) => Decoded<object>;
+  /** A copy that holds only what the schema knows. `asSent` is as for `decodeObject`. Throws a `DecodeError`. */
+  readonly decode: (value: unknown, asSent?: boolean) => Decoded<object>;
   readonly shape: Shape;
 }
 

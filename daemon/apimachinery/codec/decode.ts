@@ -246,8 +246,8 @@ function compileMap(element: FieldType, goType: string): Decoder {
     for (const key of Object.keys(value as object)) {
       state.keys++;
       const item = (value as Record<string, unknown>)[key];
-      map[key] =
-        item === null ? zeroValue(element) : decode(item, state, isStruct ? { parent: place, key, struct: '' } : place);
+      if (item === null) map[key] = state.asSent ? null : zeroValue(element);
+      else map[key] = decode(item, state, isStruct ? { parent: place, key, struct: '' } : place);
     }
     return map;
   };
@@ -341,7 +341,7 @@ const root: DecodePosition = { parent: undefined, key: '', struct: '' };
  */
 export function decodeObject<T>(definition: string, value: unknown, asSent = false, decodedPart?: unknown): Decoded<T> {
   const custom = customSchema(definition);
-  if (custom !== undefined) return custom.decode(value) as Decoded<T>;
+  if (custom !== undefined) return custom.decode(value, asSent) as Decoded<T>;
   const state: DecodeState = { keys: 0, unknown: [], asSent, decodedPart };
   const object = structDecoder(definition)(value, state, root) as T;
   return { object, unknownFields: state.unknown, keys: state.keys };

@@ -10,7 +10,12 @@ import { emptyObject } from './zero-value.ts';
  * How server-side apply sees a value. A `leaf` has one owner as a whole: scalars, and what is declared atomic. `deduced`:
  * of no known type, so objects are maps and lists are leaves.
  */
-export type Shape =
+export type Shape = Structure & {
+  /** A custom resource's schema has no use for null here, so a map or list that loses its last part stays empty. */
+  readonly refusesNull?: boolean;
+};
+
+type Structure =
   | { readonly kind: 'leaf'; readonly holds?: Held }
   | { readonly kind: 'deduced' }
   | { readonly kind: 'struct'; readonly fields: ReadonlyMap<string, ShapeField> }

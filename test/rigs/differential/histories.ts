@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { seed as firstSeed } from '../../../daemon/lib/testing/seed.ts';
 import { eventually } from '../../harness/test-node.ts';
 import { comparable, differencesOf } from './differences.ts';
+import { withEmptyValues, withUnions } from './empty-values.ts';
 import type { Pair, Request } from './pair.ts';
 
 /** Several managers apply to and patch one object, at random: what comes of a patch depends on all that went before it. */
@@ -89,6 +90,21 @@ const customFields = {
   free: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
 };
 
+/** Kubernetes refuses an applied null, unless the schema allows it or has a default. */
+const nullable = (schema: Json): Json => ({
+  ...schema,
+  nullable: true,
+  ...Object.fromEntries(
+    Object.entries(schema).flatMap(([key, below]) => {
+      if (key === 'additionalProperties') return [[key, nullable(below as Json)]];
+      if (key === 'items') return [[key, { ...nullable(below as Json), nullable: false }]];
+      if (key !== 'properties') return [];
+      const fields = Object.entries(below as Record<string, Json>);
+      return [[key, Object.fromEntries(fields.map(([field, one]) => [field, field === 'name' ? one : nullable(one)]))]];
+    }),
+  ),
+});
+
 function custom(): fc.Arbitrary<Json> {
   const pair = some({ x: number, y: number });
   const fields = {
@@ -128,17 +144,45 @@ const subjects: Readonly<Record<string, Subject>> = {
     patches: custom(),
     subresources: ['', '', '/status'],
   },
+  EmptyPodTemplate: {
+    type: { apiVersion: 'v1', kind: 'PodTemplate' },
+    collection: '/api/v1/namespaces/kube-public/podtemplates',
+    applied: withEmptyValues(withUnions(workload(false)), [
+      'name',
+      'image',
+      'cpu',
+      'port',
+      'containerPort',
+      'protocol',
+      'template',
+      'spec',
+    ]),
+    patchType: 'strategic-merge-patch+json',
+    patches: workload(true),
+    subresources: [''],
+  },
+  EmptyBlank: {
+    type: { apiVersion: 'example.com/v1', kind: 'Blank' },
+    collection: '/apis/example.com/v1/blanks',
+    applied: withEmptyValues(
+      fc.tuple(custom(), some({ labels: mapOf(name) })).map(([body, metadata]) => ({ ...body, metadata })),
+      ['name'],
+    ),
+    patchType: 'merge-patch+json',
+    patches: custom(),
+    subresources: ['', '', '/status'],
+  },
 };
 
-async function defineThings(pair: Pair): Promise<void> {
-  const part = { type: 'object', properties: customFields };
+async function defineKind(pair: Pair, kind: string, part: Json): Promise<void> {
+  const plural = `${kind.toLowerCase()}s`;
   const schema = { openAPIV3Schema: { type: 'object', properties: { spec: part, status: part } } };
   const versions = [{ name: 'v1', served: true, storage: true, subresources: { status: {} }, schema }];
-  const spec = { group: 'example.com', scope: 'Cluster', names: { plural: 'things', kind: 'Thing' }, versions };
-  const body = { metadata: { name: 'things.example.com' }, spec };
+  const spec = { group: 'example.com', scope: 'Cluster', names: { plural, kind }, versions };
+  const body = { metadata: { name: `${plural}.example.com` }, spec };
   await pair.send({ method: 'POST', path: '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', body });
-  const list = { method: 'GET', path: subjects['Thing']!.collection };
-  await eventually('things', async () => (await pair.send(list)).every(({ code }) => code === 200));
+  const list = { method: 'GET', path: `/apis/example.com/v1/${plural}` };
+  await eventually(plural, async () => (await pair.send(list)).every(({ code }) => code === 200));
 }
 
 function writesTo(
@@ -173,7 +217,9 @@ const steps = 12;
 
 /** A history ends at its first difference: all that follows would differ too. `only`: by kind. */
 export async function compareHistories(pair: Pair, only: RegExp): Promise<void> {
-  await defineThings(pair);
+  const part = { type: 'object', properties: customFields };
+  await defineKind(pair, 'Thing', part);
+  await defineKind(pair, 'Blank', nullable(part));
   pair.report.isBrief = true;
   for (const [kind, subject] of Object.entries(subjects).filter(([one]) => only.test(one))) {
     for (let seed = firstSeed; seed < firstSeed + histories; seed++) {
