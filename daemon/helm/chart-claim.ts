@@ -15,6 +15,8 @@ import type { ApiClient } from '../client/api-client.ts';
 const finalizer = 'helm.balsa.io/uninstall';
 /** Has the inputs that were last deployed, which tell an uninstalled release from one that is due. */
 const deployedAnnotation = 'helm.balsa.io/deployed';
+/** Has the `FailedRuns` since then. */
+export const failedAnnotation = 'helm.balsa.io/failed';
 
 /** These values are annotations, because another helm-controller's CRD would prune them from the status. */
 const annotationOf = {
@@ -73,8 +75,8 @@ export const wasDeployed = ({ metadata }: HelmChart, inputs: string): boolean =>
   metadata.annotations?.[deployedAnnotation] === inputs;
 
 export async function recordDeployed(client: ApiClient, chart: HelmChart, inputs: string): Promise<void> {
-  if (wasDeployed(chart, inputs)) return;
-  const metadata = { uid: chart.metadata.uid, annotations: { [deployedAnnotation]: inputs } };
+  if (wasDeployed(chart, inputs) && chart.metadata.annotations?.[failedAnnotation] === undefined) return;
+  const metadata = { uid: chart.metadata.uid, annotations: { [deployedAnnotation]: inputs, [failedAnnotation]: null } };
   await client.patch(helmcharts, chart.metadata, { metadata }, { type: 'merge' });
 }
 

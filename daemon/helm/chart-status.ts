@@ -1,4 +1,9 @@
-import { type HelmChart, type HelmChartSpec, helmcharts } from '../apimachinery/balsa/helm-chart.ts';
+import {
+  type HelmChart,
+  type HelmChartSpec,
+  helmcharts,
+  redeployAnnotation,
+} from '../apimachinery/balsa/helm-chart.ts';
 import { findCondition, withCondition } from '../apimachinery/conditions.ts';
 import { equalJson } from '../apimachinery/json-value.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -26,6 +31,12 @@ export function problemOf({ status }: HelmChart): string | undefined {
 /** Returns the command that a status message suggests for setting an annotation on the HelmChart. */
 export const annotateCommand = ({ metadata }: HelmChart, annotation: string, value: string): string =>
   `kubectl -n ${metadata.namespace} annotate --overwrite helmchart ${metadata.name} ${annotation}=${value}`;
+
+/** Returns the command that makes helm run again with the same chart and values. */
+export function redeployCommand(chart: HelmChart): string {
+  const next = (Number(chart.metadata.annotations?.[redeployAnnotation]) || 0) + 1;
+  return annotateCommand(chart, redeployAnnotation, String(next));
+}
 
 const podFields = ['jobImage', 'podSecurityContext', 'securityContext'] as const;
 

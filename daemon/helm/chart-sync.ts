@@ -14,11 +14,12 @@ import { namespaces } from '../apimachinery/types/resources.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { readAdoptedHistory } from './adopt-release.ts';
 import type { Attempts } from './attempts.ts';
-import { UpgradeBlockedError } from './blocked-upgrade.ts';
+import { deletableClaimsOf, UpgradeBlockedError } from './blocked-upgrade.ts';
 import { claim, claimed, dropClaim, hasFinalizer, recordDeployed, wasDeployed } from './chart-claim.ts';
 import { type ChartState, writeStatus } from './chart-status.ts';
 import { readCrd } from './crds.ts';
-import { checkSpec, hashOf } from './helm-commands.ts';
+import { failedRunsOf, type Operation, recordFailedRuns, waitBeforeRetry, withFailure } from './failed-runs.ts';
+import { checkSpec, hashOf, needsInstall } from './helm-commands.ts';
 import { HelmError, statusLine } from './helm-process.ts';
 import { revokeToken } from './helm-token.ts';
 import { References } from './references.ts';
@@ -55,6 +56,9 @@ function claimedRelease(chart: HelmChart): Release | undefined {
 const isSamePlace = (a: Release | undefined, b: Release): boolean =>
   a?.namespace === b.namespace && a.driver === b.driver;
 
+const isUnfinished = (revision: Revision | undefined): revision is Revision =>
+  revision?.isOurs === true && /^(failed|pending-)/.test(revision.status);
+
 /** One pass over a freshly read HelmChart. */
 export class ChartSync {
   /** Whether helm has run and succeeded in this pass. */
@@ -87,7 +91,7 @@ export class ChartSync {
     this.#chart = { ...this.#chart, status: await writeStatus(this.#client, this.#chart, this.spec, state, message) };
   }
 
-  /** Installs or upgrades the release, unless it is as wanted. Returns for how many milliseconds its inputs must still settle. */
+  /** Installs or upgrades the release, unless it is as wanted. Returns how many milliseconds helm must still wait. */
   async install(crd: KubernetesObject | undefined, attempts: Attempts): Promise<number> {
     const { metadata, spec = {} } = this.#chart;
     checkSpec(metadata.name, spec);
@@ -118,18 +122,25 @@ export class ChartSync {
     if (!isDeployed || latest.hash !== hash) {
       refuseUntrusted(release, history);
       await this.#refuseRetry(release, latest, attempts);
+      const fallsBack = attempts.needsClientSide && (this.spec.serverSide ?? 'auto') === 'auto';
+      const runInputs = [inputs, metadata.generation, deletableClaimsOf(this.#chart), fallsBack].join(' ');
+      // A backOffLimit is the user's own choice of retries.
+      const isLimited = this.spec.backOffLimit === undefined;
+      const pauseMs = isLimited && isUnfinished(latest) ? this.#waitBeforeRetry(runInputs) : 0;
       // A failure stays in view while it is retried.
       if (!isConditionTrue(this.#chart.status?.conditions, 'Failed'))
         await this.report('Installing', 'the release is being deployed');
-      if (waitMs > 0) return waitMs;
+      if (waitMs > 0 || pauseMs > 0) return Math.max(waitMs, pauseMs);
       if (await attempts.blocked?.stillHolds(this.#client, this.#chart)) throw attempts.blocked;
-      const fallsBack = attempts.needsClientSide && (this.spec.serverSide ?? 'auto') === 'auto';
       const target = { chart: this.#chart, spec: { ...this.spec, ...(fallsBack && clientSide) }, release };
-      await deployRelease(this.#context, target, history, values, hash).catch((error: unknown) => {
+      await deployRelease(this.#context, target, history, values, hash).catch(async (error: unknown) => {
         if (error instanceof HelmError) {
           attempts.failures++;
           attempts.lastError = error.message;
           attempts.needsClientSide ||= error.needsClientSide;
+          const [left] = await readHistory(this.#client, release);
+          if (isLimited && isUnfinished(left) && left.number !== latest?.number)
+            await this.#countFailure(runInputs, needsInstall(history) ? 'install' : 'upgrade', error, release, left);
         }
         if (error instanceof UpgradeBlockedError) attempts.blocked = error;
         throw error;
@@ -142,11 +153,14 @@ export class ChartSync {
     return 0;
   }
 
-  /** Lets a deleted HelmChart go. Its release is uninstalled, unless the object only went with its CRD or its namespace. */
-  async finalize(crd: KubernetesObject | undefined): Promise<void> {
+  /**
+   * Lets a deleted HelmChart go. Its release is uninstalled, unless the object only went with its CRD or its namespace. Returns how
+   * many milliseconds helm must still wait.
+   */
+  async finalize(crd: KubernetesObject | undefined): Promise<number> {
     const chart = this.#chart;
-    if (!hasFinalizer(chart)) return;
-    const { namespace, uid } = chart.metadata;
+    if (!hasFinalizer(chart)) return 0;
+    const { namespace, uid, generation, annotations } = chart.metadata;
     await revokeToken(this.#client, uid!);
     const release = claimedRelease(chart);
     const isExplicit =
@@ -154,9 +168,41 @@ export class ChartSync {
     const history = release && isExplicit ? await readHistory(this.#client, release) : [];
     if (release && ownerOf(history) === namespace) {
       refuseUntrusted(release, history);
-      await uninstallRelease(this.#context, { chart, spec: this.spec, release });
+      const inputs = [uid, 'uninstall', generation, annotations?.[redeployAnnotation]].join(' ');
+      const pauseMs = this.#waitBeforeRetry(inputs);
+      if (pauseMs > 0) return pauseMs;
+      await uninstallRelease(this.#context, { chart, spec: this.spec, release }).catch(async (error: unknown) => {
+        if (!(error instanceof HelmError)) throw error;
+        const [left] = await readHistory(this.#client, release);
+        if (left?.status === 'uninstalling') await this.#countFailure(inputs, 'delete', error, release, left);
+        throw error;
+      });
     }
     await dropClaim(this.#client, chart);
+    return 0;
+  }
+
+  #waitBeforeRetry(inputs: string): number {
+    const runs = failedRunsOf(this.#chart, inputs);
+    return runs === undefined ? 0 : waitBeforeRetry(this.#chart, runs, this.#context.clock.now());
+  }
+
+  /** Records a run of helm that has failed and left `revision` behind. Throws if it was the last attempt. */
+  async #countFailure(
+    inputs: string,
+    operation: Operation,
+    { message }: HelmError,
+    release: Release,
+    revision: Revision,
+  ): Promise<void> {
+    const { clock, signal } = this.#context;
+    // The next leader finishes what this one was stopped in.
+    if (signal.aborted) return;
+    const run = { inputs, operation, error: message, record: await readRecord(this.#client, release, revision) };
+    const runs = withFailure(failedRunsOf(this.#chart, inputs), run, clock.now());
+    if (runs === undefined) return;
+    await recordFailedRuns(this.#client, this.#chart, runs);
+    waitBeforeRetry(this.#chart, runs, clock.now());
   }
 
   async #isNamespaceLive(): Promise<boolean> {

@@ -74,7 +74,12 @@ const chartFields: Record<keyof HelmChartSpec, Schema> = {
   takeOwnership: flag("helm's --take-ownership."),
   driver: { ...text('Where helm stores the release. Default: secret.'), enum: ['secret', 'configmap'] },
   timeout: text('The time limit of the download and of each hook. Default: 5m.'),
-  backOffLimit: { type: 'integer', minimum: 0, description: 'How often a failed helm is retried. Default: 1000.' },
+  backOffLimit: {
+    type: 'integer',
+    minimum: 0,
+    description:
+      'How often a failed install or upgrade is retried, even if that repeats its hooks. Default: it depends on the failure.',
+  },
   helmVersion: text('Empty or v3.'),
   bootstrap: flag('Not needed: every chart is installed without a node or a pod network.'),
   jobImage: text(noPod),

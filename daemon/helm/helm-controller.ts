@@ -181,9 +181,9 @@ export class HelmController {
     const isDeleted = Boolean(chart.metadata.deletionTimestamp);
     try {
       this.#followReleases(releaseOf(chart).driver);
-      if (isDeleted) return await sync.finalize(crd);
-      const waitMs = await sync.install(crd, attempts);
+      const waitMs = await (isDeleted ? sync.finalize(crd) : sync.install(crd, attempts));
       if (waitMs > 0) this.#queue.addAfter(key, waitMs);
+      if (isDeleted) return;
       // The chart `x` fails until `x-crd` is there.
       const dependent = key.replace(/-crds?$/, '');
       if (sync.hasDeployed && dependent !== key && this.#errors.has(dependent)) this.#queue.add(dependent);

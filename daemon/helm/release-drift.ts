@@ -1,6 +1,6 @@
 // Tells a release that the user's own helm has changed from one that its HelmChart has outdated.
-import { type HelmChart, redeployAnnotation } from '../apimachinery/balsa/helm-chart.ts';
-import { annotateCommand } from './chart-status.ts';
+import type { HelmChart } from '../apimachinery/balsa/helm-chart.ts';
+import { redeployCommand } from './chart-status.ts';
 import type { Revision } from './release-history.ts';
 
 interface Drift {
@@ -29,7 +29,5 @@ export function driftOf(history: readonly Revision[], hash: string, wasDeployed:
 }
 
 export function describeDrift(chart: HelmChart, { cause }: Drift): string {
-  const { name, annotations } = chart.metadata;
-  const next = String((Number(annotations?.[redeployAnnotation]) || 0) + 1);
-  return `the release ${name} ${cause}. It stays so until the chart or its values change. To deploy it again: ${annotateCommand(chart, redeployAnnotation, next)}`;
+  return `the release ${chart.metadata.name} ${cause}. It stays so until the chart or its values change. To deploy it again: ${redeployCommand(chart)}`;
 }

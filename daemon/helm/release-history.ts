@@ -36,7 +36,12 @@ export interface ReleaseRecord {
   info?: { readonly status?: string; readonly description?: string };
   readonly apply_method?: string;
   readonly manifest?: string;
-  readonly hooks?: readonly { manifest?: string; events?: string[]; delete_policies?: string[] }[];
+  readonly hooks?: readonly {
+    manifest?: string;
+    events?: string[];
+    delete_policies?: string[];
+    last_run?: { phase?: string };
+  }[];
 }
 
 export const releaseOf = ({ metadata, spec }: HelmChart): Release => ({
