@@ -16,17 +16,19 @@ function start(t, directory: string) {
     name: `${kind.toLowerCase()}s`,
     namespaced: kind !== 'Namespace',
   }));
-  async function json({ method, path }) {
+  async function json({ method, path, body }) {
     if (method === 'GET' && path === '/api/v1') return { status: 200, value: { resources } };
-    if (method !== 'PATCH') throw apiError('NotFound', 'not found');
-    if (api.refuses !== '' && path.endsWith(api.refuses)) throw apiError('InternalError', 'the webhook is down');
-    api.applied.push(path.split('/').at(-1));
+    if (method !== 'POST') throw apiError('NotFound', 'not found');
+    const { name } = JSON.parse(body).metadata;
+    if (name === api.refuses) throw apiError('InternalError', 'the webhook is down');
+    api.applied.push(name);
     return { status: 200, value: {} };
   }
   const manifests = new ManifestDirectory({
     directory,
     create: false,
     api: { json },
+    records: new Map(),
     logger: createLogger('test', 'silent'),
   });
   t.teardown(() => manifests.stop());

@@ -3,7 +3,9 @@ import type { ComponentStatus } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type FileProblems, type FoundFile, WatchedDirectory } from '../lib/watched-directory.ts';
-import { collectionPath, type JsonReader, lookupKind, type ServedResource } from '../rpc/resource-lookup.ts';
+import { type JsonReader, lookupKind, type ServedResource } from '../rpc/resource-lookup.ts';
+import type { AppliedRecords } from './applied-records.ts';
+import { applyManifest } from './apply-manifest.ts';
 import { k3sPackagedFiles } from './k3s-packaged.ts';
 import { type Manifest, type ManifestWithBody, manifestFiles, readManifestFile } from './manifest-files.ts';
 
@@ -11,12 +13,12 @@ export interface ManifestDirectoryOptions {
   readonly directory: string;
   readonly create: boolean;
   readonly api: JsonReader;
+  readonly records: AppliedRecords;
   /** Throws if another server's version of the object is to stay. */
   readonly claim?: (manifest: Manifest, isRewritten: boolean) => Promise<void>;
   readonly logger: Logger;
 }
 
-const fieldManager = 'balsa-manifests';
 const retry = { initialMs: 250, maxMs: 30_000 };
 const failuresShown = 3;
 /**
@@ -48,7 +50,7 @@ const isUnappliedConfigOf = (
   (namespace || 'default') === (chart.namespace || 'default');
 
 /**
- * Applies the manifests of a server's directory at the start and when they change, with server-side apply. It never deletes, and
+ * Applies the manifests of a server's directory at the start and when they change, as `kubectl apply` would. It never deletes, and
  * does not undo what others change in between. Each server applies its own directory.
  */
 export class ManifestDirectory {
@@ -150,20 +152,13 @@ export class ManifestDirectory {
     resources: Map<string, Promise<ServedResource>>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { apiVersion, kind, namespace, name, body } = manifest;
-    const { api } = this.#options;
+    const { apiVersion, kind } = manifest;
+    const { api, records } = this.#options;
     const type = `${apiVersion} ${kind}`;
     if (!resources.has(type)) resources.set(type, lookupKind(api, apiVersion, kind));
     const resource = await resources.get(type)!.catch((error: unknown) => {
       throw apiVersion === 'helm.cattle.io/v1' && isApiError(error, 'BadRequest') ? new Error(helmAdvice) : error;
     });
-    await api.json({
-      method: 'PATCH',
-      path: `${collectionPath(resource, namespace)}/${encodeURIComponent(name)}`,
-      query: { fieldManager, force: 'true', fieldValidation: 'Strict' },
-      contentType: 'application/apply-patch+yaml',
-      body,
-      signal,
-    });
+    await applyManifest({ api, records, signal }, resource, manifest);
   }
 }

@@ -12,6 +12,7 @@ import type { Stoppable } from '../lib/components/component.ts';
 import { hostOf, isWildcard } from '../lib/host-port.ts';
 import { isIpv6 } from '../lib/ip.ts';
 import { version } from '../lib/version.ts';
+import { recordsInStore } from '../manifests/applied-records.ts';
 import { ManifestDirectory } from '../manifests/manifest-directory.ts';
 import { claimManifest } from '../manifests/manifest-versions.ts';
 import { storeJoinSecrets } from '../membership/join/join-secrets.ts';
@@ -228,6 +229,7 @@ export function startManifests(
   return new ManifestDirectory({
     directory: config.manifestsDir || join(config.dataDir, 'manifests'),
     claim: (manifest, isRewritten) => claimManifest(store.running.store, config.nodeName, manifest, isRewritten),
+    records: recordsInStore(() => store.running.store),
     create: !config.manifestsDir,
     api: administratorCaller('system:balsa-manifests', state),
     logger,

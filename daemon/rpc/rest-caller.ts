@@ -18,6 +18,8 @@ export interface RestRequest {
   readonly body?: string;
   /** In place of `body`: bytes of unknown length. */
   readonly upload?: Readable;
+  /** Reads the answer of `json`. Default: `JSON.parse`, which rounds long integers. */
+  readonly parse?: (text: string) => unknown;
   readonly signal?: AbortSignal;
 }
 
@@ -113,7 +115,7 @@ function restCaller(identity: Identity, route: Route): RestCaller {
     webSocket: async (path, query, protocols) => openSocket(route, path, query, protocols),
     async json<T>(options: RestRequest) {
       const { status, body } = await stream(options);
-      return { status, value: (await jsonOf(body, options.path)) as T };
+      return { status, value: (await jsonOf(body, options.path, options.parse)) as T };
     },
   };
 }

@@ -37,13 +37,17 @@ export async function boundedText(body: IncomingMessage, isLast?: (chunk: string
 const foreignPath = /^\/+api\/.*\/(proxy|log)(\/|$)/s;
 
 /** Parses the answer to a request for `path`. Only the API's own lists may be of any size. Throws ApiError. */
-export async function jsonOf(body: IncomingMessage, path: string): Promise<unknown> {
+export async function jsonOf(
+  body: IncomingMessage,
+  path: string,
+  parse: (text: string) => unknown = JSON.parse,
+): Promise<unknown> {
   // The API decodes a path before it splits it, so a name can hide a subresource.
-  if (!foreignPath.test(unescaped(path))) return JSON.parse(await text(body));
+  if (!foreignPath.test(unescaped(path))) return parse(await text(body));
   const answer = await boundedText(body);
   // JSON of tiny elements takes twenty times its size once it is parsed.
   if (answer.length > maxAnswerBytes / 4) throw apiError('ServiceUnavailable', 'the answer is too large: use kubectl');
-  return JSON.parse(answer);
+  return parse(answer);
 }
 
 export async function failure(response: IncomingMessage): Promise<ApiError> {

@@ -1,11 +1,11 @@
 import { apiError } from '../../apimachinery/api-error.ts';
+import { type PatchField, type PatchType, patchField, patchTypeOf } from '../../apimachinery/codec/patch-schema.ts';
 import { goValue } from '../../apimachinery/go-value.ts';
 import { copyJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
+import { enforceOrder } from '../../apimachinery/list-order.ts';
 import { own } from '../../lib/own-keys.ts';
 import { unexplained } from '../status-errors.ts';
-import { enforceOrder } from './list-order.ts';
 import { copyForPatch, requireObjectPatch } from './merge-patch.ts';
-import { type PatchField, type PatchType, patchField, patchTypeOf } from './patch-schema.ts';
 
 /** Directives, as `strategicpatch` names them. */
 const directive = '$patch';

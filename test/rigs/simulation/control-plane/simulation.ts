@@ -106,7 +106,12 @@ export class Simulation {
     const withHelm = scriptedHelm(await this.#clientOf('helm'), this.#state, this.#faults);
     const manifestsDirectory = join(this.#directory, 'manifests');
     mkdirSync(manifestsDirectory);
-    this.#outside = { withHelm, manifestsDirectory, localPathDirectory: join(this.#directory, 'local-path') };
+    this.#outside = {
+      withHelm,
+      manifestsDirectory,
+      manifestRecords: new Map(),
+      localPathDirectory: join(this.#directory, 'local-path'),
+    };
     await this.#changeLeader();
     const client = await this.#clientOf('node');
     const onBroken = (invariant: string, volume: string): void => {

@@ -15,13 +15,13 @@ const namespace = 'kube-system';
 const served: readonly Resource[] = [persistentvolumeclaims, helmcharts, helmchartconfigs];
 
 export function manifestApi(client: ApiClient): JsonReader {
-  async function answer({ method, path, query, body }) {
-    if (method === 'GET')
+  async function answer({ method, path, body }) {
+    const [, plural, name] = path.split(`/namespaces/${namespace}`)[1]?.split('/') ?? [];
+    const resource = served.find((one) => one.resource === plural);
+    if (resource === undefined)
       return { resources: served.map(({ resource: name, kind }) => ({ name, kind, namespaced: true })) };
-    const [plural, name] = path.split('/').slice(-2);
-    const resource = served.find((one) => one.resource === plural)!;
-    const options = { type: 'apply', fieldManager: query.fieldManager, force: query.force === 'true' } as const;
-    return client.patch(resource, { namespace, name }, JSON.parse(body), options);
+    if (method === 'GET') return client.get(resource, { namespace, name });
+    return client[method === 'POST' ? 'create' : 'update'](resource, JSON.parse(body));
   }
   return { json: async (request) => ({ value: await answer(request) }) } as JsonReader;
 }

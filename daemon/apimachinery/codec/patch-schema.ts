@@ -1,4 +1,4 @@
-import { apiFacts, type FieldType } from '../../apimachinery/codec/schema.ts';
+import { apiFacts, type FieldType } from './schema.ts';
 
 /** The strategic merge rules of one field. */
 export interface PatchField {
@@ -6,6 +6,10 @@ export interface PatchField {
   readonly merge: boolean;
   /** Key of the maps of a merged list; empty for a list of scalars. */
   readonly mergeKey: string;
+  /** All the keys of such a map. A port's merge key is its number, and its other key is its protocol. */
+  readonly keys: readonly string[];
+  /** The value, or each element, is a union: a manifest that names some of its fields drops the others. */
+  readonly retainsKeys: boolean;
   /** Type of the value, of the list's elements, or of the map's values. */
   readonly element: PatchType;
 }
@@ -13,7 +17,14 @@ export interface PatchField {
 /** The type of a value: a schema's name, the type of a map's values, or unknown (merged by JSON's own rules). */
 export type PatchType = { readonly definition: string } | { readonly values: FieldType } | undefined;
 
-const unknownField: PatchField = { replace: false, merge: false, mergeKey: '', element: undefined };
+const unknownField: PatchField = {
+  replace: false,
+  merge: false,
+  mergeKey: '',
+  keys: [],
+  retainsKeys: false,
+  element: undefined,
+};
 const cache = new Map<string, Map<string, PatchField>>();
 
 /** A plain `in` would find the `map` that every array has. */
@@ -44,6 +55,8 @@ export function patchField(type: PatchType, name: string): PatchField {
         replace: strategies.includes('replace'),
         merge: strategies.includes('merge'),
         mergeKey: facts.mergeKey ?? '',
+        keys: [...new Set([facts.mergeKey ?? [], facts.listMapKeys ?? []].flat())],
+        retainsKeys: strategies.includes('retainKeys'),
         element: typeOf(facts.t),
       });
     }

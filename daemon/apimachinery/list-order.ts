@@ -1,4 +1,4 @@
-import { isObject } from '../../apimachinery/json-value.ts';
+import { isObject } from './json-value.ts';
 
 /**
  * Orders a merged list: elements that `order` names stand in its order; the others keep the order they had in `original`,
