@@ -151,6 +151,7 @@ const subjects: Readonly<Record<string, Subject>> = {
       'name',
       'image',
       'cpu',
+      'sizeLimit',
       'port',
       'containerPort',
       'protocol',
