@@ -25,10 +25,15 @@ export interface PlanInput {
 /**
  * Plans a StatefulSet's next steps. In order (OrderedReady) one pod at a time: the next is created once those before it
  * are available, and the last goes first. With Parallel all at once. A rolling update replaces pods from the last to
- * the partition, each after the one above it is back and healthy.
+ * the partition, within `maxUnavailable`. With Recreate, nothing is created until all outdated pods are gone.
  */
 export function planSteps(input: PlanInput): StatefulSetStep[] {
   const { set, pods, now } = input;
+  const outdated = podsToRecreate(set, pods, input.updateRevision);
+  if (outdated.length > 0) {
+    return outdated.filter((pod) => !isTerminating(pod)).map((pod) => ({ kind: 'delete', pod, why: 'update' }));
+  }
+
   const minReadySeconds = set.spec.minReadySeconds ?? 0;
   const inOrder = set.spec.podManagementPolicy !== 'Parallel';
   const isUp = (pod: Pod): boolean =>
@@ -45,7 +50,10 @@ export function planSteps(input: PlanInput): StatefulSetStep[] {
   }
   condemned.sort((a, b) => b.ordinal - a.ordinal);
 
-  const steps: StatefulSetStep[] = [];
+  // With Parallel the surplus goes first, because it may hold the quota that a missing pod needs.
+  const steps: StatefulSetStep[] = inOrder
+    ? []
+    : condemned.flatMap(({ pod }) => (isTerminating(pod) ? [] : { kind: 'delete', pod, why: 'scale' }));
   for (let ordinal = first; ordinal <= last; ordinal++) {
     if (steps.length >= burstReplicas) return steps;
     const pod = byOrdinal.get(ordinal);
@@ -66,65 +74,52 @@ export function planSteps(input: PlanInput): StatefulSetStep[] {
     if (!isTerminating(pod) && !hasIdentity(set, pod, ordinal)) steps.push({ kind: 'repair', ordinal, pod });
   }
 
-  const unhealthy = [...[...byOrdinal.values()], ...condemned.map(({ pod }) => pod)].filter(
-    (pod) => !isUp(pod) || isTerminating(pod),
-  );
-  for (const { pod } of condemned) {
-    if (isTerminating(pod)) {
-      if (inOrder) return steps;
-      continue;
-    }
+  const surplus = inOrder ? condemned[0]?.pod : undefined;
+  if (surplus !== undefined) {
     // An unhealthy pod may go while it is the only one; else scaling down waits for the others.
-    if (inOrder && !isUp(pod) && unhealthy.some((other) => other !== pod)) return steps;
-    steps.push({ kind: 'delete', pod, why: 'scale' });
-    if (inOrder) return steps;
+    const othersAreUp = condemned.slice(1).every(({ pod }) => isUp(pod) && !isTerminating(pod));
+    const mayGo = !isTerminating(surplus) && (isUp(surplus) || othersAreUp);
+    return mayGo ? [...steps, { kind: 'delete', pod: surplus, why: 'scale' }] : steps;
   }
   if (steps.length > 0 && inOrder) return steps;
   return [...steps, ...updateSteps(input, byOrdinal, isUp)];
 }
 
+/** The pods, terminating or not, that must be gone before a set with the strategy Recreate creates any. */
+export function podsToRecreate(set: StatefulSet, pods: readonly Pod[], updateRevision: string): readonly Pod[] {
+  if (set.spec.updateStrategy?.type !== 'Recreate') return [];
+  return pods.filter((pod) => revisionOfPod(pod) !== updateRevision);
+}
+
+const updatesByRolling = ({ spec }: StatefulSet): boolean =>
+  (spec.updateStrategy?.type ?? 'RollingUpdate') === 'RollingUpdate';
+
 /** Ordinals below the partition (or, without one, those that have not had their turn) stay at the current revision. */
 function wantsCurrent({ set, currentReplicas }: PlanInput, ordinal: number): boolean {
-  if (set.spec.updateStrategy?.type === 'OnDelete') return false;
+  if (!updatesByRolling(set)) return false;
   const rolling = set.spec.updateStrategy?.rollingUpdate;
   const kept = rolling === undefined ? currentReplicas : (rolling.partition ?? 0);
   return ordinal < startOrdinal(set) + kept;
 }
 
+/** `maxUnavailable` counts only the ordinals from the partition up, and a percentage is a share of those. */
 function updateSteps(
   { set, updateRevision }: PlanInput,
   byOrdinal: ReadonlyMap<number, Pod>,
   isUp: (pod: Pod) => boolean,
 ): StatefulSetStep[] {
-  const { updateStrategy } = set.spec;
-  if (updateStrategy?.type === 'OnDelete') return [];
-  const lowest = startOrdinal(set) + (updateStrategy?.rollingUpdate?.partition ?? 0);
-  const replicas = set.spec.replicas ?? 1;
-  const maxUnavailable = Math.max(1, scaledValue(updateStrategy?.rollingUpdate?.maxUnavailable ?? 1, replicas, false));
-  const healthy = (pod: Pod | undefined): boolean => pod !== undefined && isUp(pod) && !isTerminating(pod);
+  if (!updatesByRolling(set)) return [];
+  const { partition = 0, maxUnavailable = 1 } = set.spec.updateStrategy?.rollingUpdate ?? {};
+  const wanted = Math.max(0, (set.spec.replicas ?? 1) - partition);
+  const active = [...byOrdinal]
+    .filter(([ordinal, pod]) => ordinal >= startOrdinal(set) + partition && isPodActive(pod))
+    .sort(([one], [other]) => other - one)
+    .map(([, pod]) => pod);
+  const unavailable = wanted - active.filter(isUp).length;
+  const room = Math.max(1, scaledValue(maxUnavailable, wanted, false)) - unavailable;
 
-  if (maxUnavailable === 1) {
-    for (let ordinal = endOrdinal(set); ordinal >= lowest; ordinal--) {
-      const pod = byOrdinal.get(ordinal);
-      if (pod !== undefined && revisionOfPod(pod) !== updateRevision && isPodActive(pod)) {
-        return [{ kind: 'delete', pod, why: 'update' }];
-      }
-      if (!healthy(pod)) return [];
-    }
-    return [];
-  }
-  let room =
-    maxUnavailable - [...byOrdinal.values()].filter((pod) => !healthy(pod)).length - (replicas - byOrdinal.size);
-  const steps: StatefulSetStep[] = [];
-  for (let ordinal = endOrdinal(set); ordinal >= lowest; ordinal--) {
-    const pod = byOrdinal.get(ordinal);
-    if (pod === undefined || !isPodActive(pod) || revisionOfPod(pod) === updateRevision) continue;
-    // A pod that is already down does not count against `maxUnavailable` again.
-    if (isUp(pod)) {
-      if (room <= 0) break;
-      room--;
-    }
-    steps.push({ kind: 'delete', pod, why: 'update' });
-  }
-  return steps;
+  // Replacing a pod that is down already takes nothing more down, and may be what repairs it.
+  const outdated = active.filter((pod) => revisionOfPod(pod) !== updateRevision);
+  const replaced = [...outdated.filter((pod) => !isUp(pod)), ...outdated.filter(isUp).slice(0, Math.max(0, room))];
+  return replaced.map((pod) => ({ kind: 'delete', pod, why: 'update' }));
 }

@@ -29,6 +29,11 @@ const change = (cluster: TestCluster, spec: object) => cluster.edit(statefulsets
 const images = async (cluster: TestCluster): Promise<Record<string, string | undefined>> =>
   Object.fromEntries((await cluster.all(pods)).map((pod) => [pod.metadata.name, pod.spec.containers[0]?.image]));
 
+const statusOf = async (cluster: TestCluster) => (await cluster.get(statefulsets, 'default/db')).status;
+
+const terminating = async (cluster: TestCluster) =>
+  (await cluster.all(pods)).flatMap(({ metadata }) => (metadata.deletionTimestamp ? metadata.name : [])).sort();
+
 t.test('starts pods one after the other, each with its name and host name', async (t) => {
   await using cluster = await started(3);
   t.same(await cluster.names(pods), ['default/db-0']);
@@ -100,6 +105,8 @@ t.test('rolling back numbers the old revision anew; OnDelete waits for the user'
   await cluster.client.delete(pods, { namespace: 'default', name: 'db-0' }, { gracePeriodSeconds: 0 });
   await cluster.converge();
   t.same(await images(cluster), { 'db-0': 'db:2' });
+  const status = await statusOf(cluster);
+  t.match(status, { currentRevision: status.updateRevision, currentReplicas: 1 });
   await change(cluster, { template: podTemplate(labels, 'db:1') });
   await cluster.converge();
   t.same((await cluster.all(controllerrevisions)).map((revision) => revision.revision).sort(), [2, 3]);
@@ -160,4 +167,74 @@ t.test('a failed pod is replaced; restarts change nothing', async (t) => {
   t.ok(
     (await cluster.eventTexts()).includes('RecreatingFailedPod StatefulSet default/db is recreating failed Pod db-0'),
   );
+});
+
+for (const podManagementPolicy of ['OrderedReady', 'Parallel'])
+  t.test(`Recreate starts no pod until all old ones are gone, with ${podManagementPolicy}`, async (t) => {
+    await using cluster = await started(3, { podManagementPolicy, updateStrategy: { type: 'Recreate' } });
+    await cluster.converge();
+    t.equal((await statusOf(cluster)).conditions, undefined, 'the first pods are no update');
+
+    await change(cluster, { template: podTemplate(labels, 'db:2') });
+    t.same(await terminating(cluster), ['db-0', 'db-1', 'db-2']);
+    for (const name of ['db-0', 'db-1'])
+      await cluster.client.delete(pods, { namespace: 'default', name }, { gracePeriodSeconds: 0 });
+    await cluster.settle();
+    t.same(await images(cluster), { 'db-2': 'db:1' });
+    const progressing = { type: 'Progressing', status: 'True', reason: 'RecreateInProgress' };
+    t.match((await statusOf(cluster)).conditions, [{ ...progressing, message: 'Deleting old revision pods' }]);
+
+    await cluster.runPods();
+    t.equal((await cluster.all(pods)).length, podManagementPolicy === 'Parallel' ? 3 : 1);
+    t.match((await statusOf(cluster)).conditions, [{ ...progressing, message: /^Waiting for new-revision pods/ }]);
+
+    await cluster.converge();
+    t.same(await images(cluster), { 'db-0': 'db:2', 'db-1': 'db:2', 'db-2': 'db:2' });
+    const status = await statusOf(cluster);
+    t.match(status, {
+      currentRevision: status.updateRevision,
+      conditions: [{ status: 'False', reason: 'RecreateCompleted' }],
+    });
+  });
+
+t.test('a Recreate that is given up is no longer in progress', async (t) => {
+  await using cluster = await started(1, { updateStrategy: { type: 'Recreate' } });
+  await cluster.converge();
+  await change(cluster, { template: podTemplate(labels, 'db:2') });
+  await change(cluster, { updateStrategy: { type: 'OnDelete' } });
+  t.equal((await statusOf(cluster)).conditions, undefined);
+});
+
+t.test('a parallel rolling update replaces the pods that are down, and others within maxUnavailable', async (t) => {
+  const replaced = async (replicas: number, down: string[], rollingUpdate: object) => {
+    const updateStrategy = { type: 'RollingUpdate', rollingUpdate };
+    await using cluster = await started(replicas, { podManagementPolicy: 'Parallel', updateStrategy });
+    cluster.becomesReady = ({ metadata }) => !down.includes(metadata.name);
+    await cluster.converge();
+    await change(cluster, { template: podTemplate(labels, 'db:2') });
+    return await terminating(cluster);
+  };
+  t.same(await replaced(3, ['db-0'], { maxUnavailable: 1 }), ['db-0'], 'no second pod goes down');
+  t.same(await replaced(3, ['db-0', 'db-1'], { maxUnavailable: 2 }), ['db-0', 'db-1']);
+  t.same(await replaced(4, ['db-0'], { maxUnavailable: 2, partition: 1 }), ['db-2', 'db-3'], 'db-0 does not count');
+  t.same(await replaced(4, [], { maxUnavailable: '50%', partition: 2 }), ['db-3'], 'half of two pods');
+});
+
+t.test('a parallel set scales down while a missing pod cannot be created', async (t) => {
+  await using cluster = await started(3, { podManagementPolicy: 'Parallel' });
+  await cluster.converge();
+  cluster.refuse('create', 'pods');
+  await cluster.client.delete(pods, { namespace: 'default', name: 'db-0' }, { gracePeriodSeconds: 0 });
+  await change(cluster, { replicas: 2 });
+  await cluster.advance(1);
+  t.same(await terminating(cluster), ['db-2']);
+});
+
+t.test('a pod whose ordinal has a leading zero is no member', async (t) => {
+  await using cluster = await started(0, { podManagementPolicy: 'Parallel' });
+  const { metadata, spec } = podTemplate(labels);
+  await cluster.client.create(pods, { metadata: { ...metadata, name: 'db-01', namespace: 'default' }, spec });
+  await change(cluster, { replicas: 2 });
+  t.same(await cluster.names(pods), ['default/db-0', 'default/db-01', 'default/db-1']);
+  t.equal((await cluster.get(pods, 'default/db-01')).metadata.ownerReferences, undefined);
 });

@@ -29,7 +29,7 @@ function validateStrategy({ podManagementPolicy, updateStrategy }: Spec, errors:
   const at = 'spec.updateStrategy';
   const { type, rollingUpdate } = updateStrategy ?? {};
   if (!type) required(errors, at);
-  else if (type === 'OnDelete') {
+  else if (type === 'OnDelete' || type === 'Recreate') {
     if (rollingUpdate !== undefined) {
       invalid(errors, `${at}.rollingUpdate`, rollingUpdate, "only allowed for updateStrategy 'RollingUpdate'");
     }
@@ -39,7 +39,7 @@ function validateStrategy({ podManagementPolicy, updateStrategy }: Spec, errors:
     if (maxUnavailable === undefined) return;
     validatePodCount(maxUnavailable, `${at}.rollingUpdate.maxUnavailable`, errors);
     if (isZero(maxUnavailable)) invalid(errors, `${at}.rollingUpdate.maxUnavailable`, maxUnavailable, 'cannot be 0');
-  } else invalid(errors, at, strategyOf(type), "must be 'RollingUpdate' or 'OnDelete'");
+  } else invalid(errors, at, strategyOf(type), "must be 'RollingUpdate', 'OnDelete', or 'Recreate'");
 }
 
 function validateRetention({ persistentVolumeClaimRetentionPolicy: policy }: Spec, errors: Errors): void {
