@@ -1,5 +1,6 @@
 import { unlessNotFound } from '../../apimachinery/api-error.ts';
 import { claimNameOf, ownershipProblem } from '../../apimachinery/attached-volume.ts';
+import { isConditionTrue, isPodTerminal, withCondition } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../apimachinery/types/core-v1.ts';
@@ -19,25 +20,59 @@ const volumeFinalizer = 'kubernetes.io/pv-protection';
 /** For a user that only a fresh list had: the informer may never report its deletion. */
 const recheckMs = 10_000;
 
-/** Keeps claims that a pod uses, though they have been deleted, until no pod does. */
+const usageConditions = {
+  used: { type: 'Unused', status: 'False', reason: 'PodUsingPVC', message: 'A pod is currently referencing this PVC' },
+  unused: {
+    type: 'Unused',
+    status: 'True',
+    reason: 'NoPodsUsingPVC',
+    message: 'No pods are currently referencing this PVC',
+  },
+} as const;
+
+/** Keeps claims that a pod uses, though they have been deleted, until no pod does. Also keeps their condition `Unused`. */
 export function startClaimProtection(context: ControllerContext, workers: number): void {
   const queue = context.reconciler('pvcprotection', workers, async (key) => {
     const claim = claims.lister.get(key);
     if (claim === undefined) return;
-    await protect(context, persistentvolumeclaims, claim, claimFinalizer, async () => {
+    await protect(context, persistentvolumeclaims, claim, claimFinalizer, () => {
       const uses = (pod: Pod): boolean => usesClaim(pod, claim);
-      if (podInformer.lister.byIndex('claim', key).some(uses)) return true;
-      queue.addAfter(key, recheckMs);
-      return (await context.client.list(pods, { namespace: claim.metadata.namespace ?? '' })).items.some(uses);
+      return hasCachedPod(claim, uses) || hasUnseenPod(claim, uses);
     });
+    // A write before the claim is bound would conflict with those of the binder.
+    const isSettled = claim.status?.phase === 'Bound' && claim.metadata.finalizers?.includes(claimFinalizer);
+    if (isSettled && !isTerminating(claim)) await reportUsage(claim);
   });
   const enqueue = (claim: PersistentVolumeClaim): void => queue.add(keyOf(claim));
   const claims = context.watch(persistentvolumeclaims, { onAdd: enqueue, onUpdate: enqueue });
   const podChanged = (pod: Pod): void => {
     for (const key of claimKeys(pod)) queue.add(key);
   };
-  const podInformer = context.watch(pods, { onUpdate: podChanged, onDelete: podChanged });
+  const podInformer = context.watch(pods, { onAdd: podChanged, onUpdate: podChanged, onDelete: podChanged });
   podInformer.addIndex('claim', claimKeys);
+
+  function hasCachedPod(claim: PersistentVolumeClaim, uses: (pod: Pod) => boolean): boolean {
+    return podInformer.lister.byIndex('claim', keyOf(claim)).some(uses);
+  }
+
+  async function hasUnseenPod(claim: PersistentVolumeClaim, uses: (pod: Pod) => boolean): Promise<boolean> {
+    const { items } = await context.client.list(pods, { namespace: claim.metadata.namespace ?? '' });
+    const isUsed = items.some(uses);
+    if (isUsed) queue.addAfter(keyOf(claim), recheckMs);
+    return isUsed;
+  }
+
+  /** People delete claims by this condition, so it turns true only after a fresh list of the pods. */
+  async function reportUsage(claim: PersistentVolumeClaim): Promise<void> {
+    const needs = (pod: Pod): boolean => !isPodTerminal(pod) && namesClaim(pod, claim);
+    const before = claim.status?.conditions;
+    const wasUnused = isConditionTrue(before, 'Unused');
+    const isUsed = hasCachedPod(claim, needs) || (!wasUnused && (await hasUnseenPod(claim, needs)));
+    const conditions = withCondition(before, usageConditions[isUsed ? 'used' : 'unused'], context.now());
+    if (conditions === before) return;
+    const reported = { ...claim, status: { ...claim.status, conditions } };
+    await unlessNotFound(context.client.update(persistentvolumeclaims, reported, { subresource: 'status' }));
+  }
 }
 
 /** Keeps volumes that are bound, though they have been deleted, until their claim is gone. */
@@ -117,6 +152,10 @@ function usesClaim(pod: Pod, claim: PersistentVolumeClaim): boolean {
   // In a foreground deletion, the pod waits for the claims that it owns: ephemeral ones, and those of a scaled-down StatefulSet.
   const isShutDown = isTerminating(pod) && pod.metadata.deletionGracePeriodSeconds === 0;
   if (isShutDown && claim.metadata.ownerReferences?.some(({ uid }) => uid === pod.metadata.uid)) return false;
+  return namesClaim(pod, claim);
+}
+
+function namesClaim(pod: Pod, claim: PersistentVolumeClaim): boolean {
   return (pod.spec.volumes ?? []).some(
     (volume) =>
       claimNameOf(pod.metadata.name ?? '', volume) === claim.metadata.name &&
