@@ -228,3 +228,19 @@ t.test('a set with the exact template is preferred to an older one with equal qu
   t.equal(findNewSet(web, [older!]), older);
   t.equal(findNewSet(web, [older!, exact!]), exact);
 });
+
+t.test('a rollout misses its deadline while the old set cannot shrink, and goes on when it can', async (t) => {
+  const strategy = { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 1 } };
+  await using cluster = await started(deployment(2, { strategy, progressDeadlineSeconds: 10 }));
+  await cluster.converge();
+  const allow = cluster.refuse('update', 'replicasets');
+  await change(cluster, { template: podTemplate(labels, 'app:2') });
+  await cluster.advance(15);
+  const { status } = await cluster.get(deployments, 'default/web');
+  t.match(findCondition(status?.conditions, 'Progressing'), { status: 'False', reason: 'ProgressDeadlineExceeded' });
+
+  allow();
+  await cluster.advance(60);
+  await cluster.converge();
+  t.same(await sizes(cluster), [0, 2]);
+});

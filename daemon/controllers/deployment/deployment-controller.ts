@@ -1,4 +1,4 @@
-import { unlessNotFound } from '../../apimachinery/api-error.ts';
+import { isTooLate, unlessNotFound } from '../../apimachinery/api-error.ts';
 import { isHeld, successorAnnotation, successorOf } from '../../apimachinery/balsa/successors.ts';
 import { findCondition, isPodTerminal } from '../../apimachinery/conditions.ts';
 import { keyOf } from '../../apimachinery/object-key.ts';
@@ -188,7 +188,7 @@ class DeploymentController {
     const rollout = await syncReplicaSets(this.#context, deployment, sets, writer, { startsEmpty: true });
     const { newSet, old } = rollout;
     const resizes = planHandover(rollout.deployment, newSet, old, { pods: this.#pods, nodes: this.#nodes });
-    await this.#resize(rollout.deployment, resizes);
+    await this.#advance(rollout, resizes);
 
     if (resizes.some((resize) => resize.successorOf !== undefined)) {
       const cause = hasData(deployment.spec.template.spec) ? 'writes to a volume' : 'has a host port';
@@ -208,11 +208,11 @@ class DeploymentController {
     const current = rollout.deployment;
     const grown = resizeNew(current, [...old, newSet], newSet);
     if (grown !== undefined) {
-      await this.#resize(current, [grown]);
+      await this.#advance(rollout, [grown]);
       return this.#writeRollout(rollout);
     }
     const shrunk = resizeOld(current, activeSets(old), newSet);
-    if (shrunk.length > 0) await this.#resize(current, shrunk);
+    if (shrunk.length > 0) await this.#advance(rollout, shrunk);
     else if (isComplete(current, current.status)) await this.#deleteHistory(current, old);
     return this.#writeRollout(rollout);
   }
@@ -221,8 +221,8 @@ class DeploymentController {
     let rollout = await syncReplicaSets(this.#context, deployment, sets);
     const active = activeSets(rollout.old);
     if (active.length > 0) {
-      await this.#resize(
-        rollout.deployment,
+      await this.#advance(
+        rollout,
         active.map((set) => ({ set, replicas: 0 })),
       );
       return this.#writeRollout(rollout);
@@ -232,7 +232,7 @@ class DeploymentController {
       rollout = await syncReplicaSets(this.#context, rollout.deployment, sets, this.#writer);
     const { newSet } = rollout;
     if (newSet === undefined) throw new Error('internal error: the rollout has no new ReplicaSet');
-    await this.#resize(rollout.deployment, [{ set: newSet, replicas: desiredReplicas(rollout.deployment) }]);
+    await this.#advance(rollout, [{ set: newSet, replicas: desiredReplicas(rollout.deployment) }]);
     if (isComplete(rollout.deployment, rollout.deployment.status)) {
       await this.#deleteHistory(rollout.deployment, rollout.old);
     }
@@ -242,6 +242,16 @@ class DeploymentController {
   #oldPodsRunning(old: readonly ReplicaSet[]): boolean {
     if (!old.every(isEmpty)) return true;
     return old.some((set) => controlledBy(this.#pods, set.metadata.uid ?? '').some((pod) => !isPodTerminal(pod)));
+  }
+
+  /** A step of a rollout. If it is refused, the status is still written, so that the rollout can miss its deadline. */
+  async #advance(rollout: Rollout, resizes: readonly Resize[]): Promise<void> {
+    try {
+      await this.#resize(rollout.deployment, resizes);
+    } catch (error) {
+      if (!isTooLate(error) && rollout.deployment.spec.paused !== true) await this.#writeRollout(rollout);
+      throw error;
+    }
   }
 
   /** Sets the sizes, and the annotations that say what they were reckoned from. */
