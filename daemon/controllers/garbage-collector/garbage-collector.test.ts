@@ -257,3 +257,11 @@ t.test('orphaning skips a built-in resource that is not served', async (t) => {
   await c.advance(2);
   t.same(await c.names(configmaps), []);
 });
+
+t.test('an owner whose name is no path segment is not looked up', async (t) => {
+  await using c = cluster();
+  c.client.seed(configmaps, ...['..', 'a/b'].map((name, i) => map(`child-${i}`, { metadata: { name, uid: 'u' } })));
+  await c.start();
+  await c.advance(1);
+  t.same(await c.names(configmaps), ['default/child-0', 'default/child-1']);
+});

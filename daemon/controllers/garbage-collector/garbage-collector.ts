@@ -1,4 +1,5 @@
 import { isApiError, isTooLate } from '../../apimachinery/api-error.ts';
+import { pathSegment } from '../../apimachinery/name-syntax.ts';
 import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts';
 import type { OwnerReference } from '../../apimachinery/types/meta-v1.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
@@ -111,6 +112,8 @@ class GarbageCollector {
     // A deleted CRD's objects are gone too, and the API can no longer be asked about them.
     if (resource === undefined) return node.deletedOwners?.includes(uid) ? 'dangling' : 'unknown';
     if (resource.namespaced && node.namespace === undefined) return 'unknown';
+    // A name such as `..` would make the collector read another path, with its own rights.
+    if (pathSegment(name).length > 0) return 'unknown';
     this.#builder.follow(resource);
     const owner = await this.#fetch({ resource, namespace: node.namespace, name, uid });
     if (owner === undefined) return 'dangling';
