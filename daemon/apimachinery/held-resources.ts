@@ -48,12 +48,14 @@ function heldAsWhole(wanted: ResourceRequirements, reported: Reported, isRefused
 
 /**
  * The spec of a pod with the resources that it holds: while it is being resized the greatest of what it asks for, what its
- * node has set aside and what is in force. What the node can never give does not count.
+ * node has set aside and what is in force. What the node can never give does not count, and with `onlyGranted`
+ * neither does what it has not given yet.
  */
-export function heldResources({ spec, status }: Pod): Pod['spec'] {
+export function heldResources({ spec, status }: Pod, onlyGranted: boolean = false): Pod['spec'] {
   const reports = [...(status?.containerStatuses ?? []), ...(status?.initContainerStatuses ?? [])];
   if (status?.resources === undefined && !reports.some(({ resources }) => resources !== undefined)) return spec;
   const isRefused =
+    onlyGranted ||
     status?.conditions?.some(({ type, reason }) => type === 'PodResizePending' && reason === 'Infeasible') === true;
   const byName = new Map<string, ContainerStatus>(reports.map((report) => [report.name, report]));
   const holding = (container: Container): Container => {

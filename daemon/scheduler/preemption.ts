@@ -116,7 +116,7 @@ function isLeavingForAnother({ metadata, status }: Pod): boolean {
 }
 
 /** Takes all pods of lower priority off a copy of the node, then puts back as many as fit, the most important first. */
-function victimsOn(
+export function victimsOn(
   cycle: Cycle,
   filters: readonly ActiveFilter[],
   node: NodeInfo,
@@ -194,7 +194,6 @@ function byBudget(pods: readonly PodInfo[], budgets: readonly PodDisruptionBudge
       const selector = labelSelectorMatcher(budget.spec?.selector);
       const covers =
         budget.metadata.namespace === pod.namespace &&
-        !selector.isEverything &&
         selector.matches(pod.pod.metadata.labels) &&
         budget.status?.disruptedPods?.[pod.pod.metadata.name ?? ''] === undefined;
       if (covers) {

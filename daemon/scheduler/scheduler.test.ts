@@ -279,6 +279,37 @@ t.test('an affinity term looks into the namespaces that it lists', async (t) => 
   t.same([await cluster.nodeOf('own'), await cluster.nodeOf('other')], [undefined, 'n']);
 });
 
+t.test('a term does not look into the namespaces that its selector excludes', async (t) => {
+  const namespaceSelector = { matchExpressions: [{ key: 'team', operator: 'NotIn', values: ['a'] }] };
+  const affinity = apart({ ...onNodeOf('web'), namespaceSelector });
+  const labels = { app: 'web' };
+  const placed = [pendingPod('there', { labels, affinity, nodeName: 'n1' }), pendingPod('p', { labels, affinity })];
+  const cluster = await setUp(t, { nodes: [node('n1')], pods: placed });
+  t.equal(await cluster.nodeOf('p'), 'n1');
+});
+
+t.test('a pod that is created again while the watch is broken is scheduled', async (t) => {
+  const { client, clock, settle, nodeOf } = await setUp(t, {
+    nodes: [node('n1')],
+    pods: [pendingPod('p', { cpu: '3' })],
+  });
+  const allow = client.react(({ verb }) => {
+    if (verb === 'watch' || verb === 'list') throw apiError('Forbidden', 'refused');
+  });
+  client.dropWatches();
+  await settle();
+  await client.delete(pods, key('p'), { gracePeriodSeconds: 0 });
+  await client.create(pods, pendingPod('p', { cpu: '3' }));
+  client.compact();
+  allow();
+  t.equal(await nodeOf('p'), undefined);
+  for (let round = 0; round < 3; round++) {
+    clock.advance(30_000);
+    await settle();
+  }
+  t.equal(await nodeOf('p'), 'n1');
+});
+
 t.test('gates hold a pod back without an attempt', async (t) => {
   const cluster = await setUp(t, { nodes: [node('n')], pods: [pendingPod('p', { schedulingGates: [{ name: 'g' }] })] });
   t.equal(await cluster.nodeOf('p'), undefined);
@@ -479,7 +510,63 @@ t.test('a new volume needs an allowed topology, room in one piece, and its drive
   t.equal(await reason({ storageClass: only('n') }), undefined);
   t.match(await reason({ storageClass: only('other') }), "didn't find available persistent volumes");
   t.match(await reason({ room: { maximumVolumeSize: '1Gi' } }), 'did not have enough free storage');
-  t.match(await reason({ csiDriver: { preventPodSchedulingIfMissing: true } }), "didn't have the CSI driver");
+  t.match(
+    await reason({ csiDriver: { preventPodSchedulingIfMissing: true } }),
+    `${driver} CSI driver is not installed`,
+  );
+});
+
+t.test('the node whose storage a claim fills least wins', async (t) => {
+  const chosen = async (sizes: Record<string, string>, existing: boolean) => {
+    const cluster = await setUp(t, { nodes: [node('a'), node('b')], pods: [claiming('p', 'c')] }, (client) => {
+      client.seed(storageclasses, delayedClass('disk'));
+      client.seed(csidrivers, { metadata: { name: driver }, spec: { storageCapacity: true } });
+      client.seed(persistentvolumeclaims, claim('c', { storageClassName: 'disk' }, inX));
+      for (const [name, size] of Object.entries(sizes)) {
+        const nodeTopology = { matchLabels: { 'kubernetes.io/hostname': name } };
+        const room = { metadata: key(name), storageClassName: 'disk', capacity: size, nodeTopology };
+        const free = {
+          ...volume(name, { size, node: name, storageClassName: 'disk' }),
+          status: { phase: 'Available' },
+        };
+        if (existing) client.seed(persistentvolumes, free);
+        else client.seed(csistoragecapacities, room);
+      }
+    });
+    const { metadata } = await cluster.client.get(persistentvolumeclaims, key('c'));
+    const taken = (await cluster.client.list(persistentvolumes)).items.find(({ spec }) => spec.claimRef);
+    return taken?.metadata.name ?? metadata.annotations?.['volume.kubernetes.io/selected-node'];
+  };
+  for (const existing of [false, true]) {
+    t.equal(await chosen({ a: '2Gi', b: '9Gi' }, existing), 'b');
+    t.equal(await chosen({ a: '9Gi', b: '2Gi' }, existing), 'a');
+  }
+});
+
+t.test('a spread constraint with an empty selector counts all pods of the namespace', async (t) => {
+  const spread = { maxSkew: 1, topologyKey: 'kubernetes.io/hostname', whenUnsatisfiable: 'DoNotSchedule' };
+  const cluster = await setUp(t, {
+    nodes: [node('a'), node('b', { unschedulable: true })],
+    pods: [
+      pendingPod('there', { nodeName: 'a' }),
+      pendingPod('p', { topologySpreadConstraints: [{ ...spread, labelSelector: {} }] }),
+    ],
+  });
+  t.match(await cluster.why('p'), "didn't match pod topology spread constraints");
+});
+
+t.test('preemption respects a budget with an empty selector', async (t) => {
+  const guarded = pendingPod('guarded', { cpu: '4', priority: 1, nodeName: 'a' });
+  const other = pod('other', { requests: { cpu: '4' }, priority: 2, nodeName: 'b' });
+  const placed = [guarded, other, pendingPod('high', { cpu: '4', priority: 10 })];
+  const cluster = await setUp(t, { nodes: [node('a'), node('b')], pods: placed }, (client) => {
+    client.seed(poddisruptionbudgets, {
+      metadata: key('all'),
+      spec: { selector: {} },
+      status: { disruptionsAllowed: 0 },
+    });
+  });
+  t.equal((await cluster.get('high')).status?.nominatedNodeName, 'b');
 });
 
 t.test('a volume of a zone keeps its pod there', async (t) => {

@@ -10,6 +10,7 @@ import { schedulerName, watchCluster } from './cluster-watcher.ts';
 import { NominatedPods } from './nominated-pods.ts';
 import type { SchedulerPlugin } from './plugin.ts';
 import { defaultPlugins } from './plugins.ts';
+import { ResizePreemption } from './resize-preemption.ts';
 import { PodPlacer } from './schedule-pod.ts';
 import { SchedulerCache } from './scheduler-cache.ts';
 import { schedulerListers } from './scheduler-listers.ts';
@@ -68,10 +69,12 @@ export async function startScheduler(options: SchedulerOptions): Promise<Schedul
   const unsubscribe = watchCluster({ cache, nominated, listers, queue: loop.queue, nodeInformer, podInformer });
   await informers.start();
   loop.start();
+  const resizes = new ResizePreemption({ client, cache, listers, nominated, loop, logger, clock });
+  resizes.start(podInformer, nodeInformer);
   return {
     async stop() {
       unsubscribe();
-      await loop.stop();
+      await Promise.all([resizes.stop(), loop.stop()]);
       await recorder.flush();
     },
   };

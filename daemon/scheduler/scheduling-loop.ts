@@ -311,7 +311,7 @@ export class SchedulingLoop {
     countPreemption(candidate.victims.length);
     nominated.set(queued.info, nodeName);
     this.#unschedulable(queued, message, failure.plugins, start, nodeName);
-    this.#track(this.#preempt(queued.info, candidate));
+    this.#track(this.preempt(queued.info, candidate));
   }
 
   /** The pod stays in flight during the write, and is tried again after its back-off. */
@@ -328,7 +328,7 @@ export class SchedulingLoop {
   }
 
   /** Makes the victims leave; the pod is tried again as they go. */
-  async #preempt(preemptor: PodInfo, { node, victims }: Candidate): Promise<void> {
+  async preempt(preemptor: PodInfo, { node, victims }: Candidate): Promise<void> {
     const { nominated } = this.#options;
     for (const other of nominated.on(node.name)) {
       if (other.priority < preemptor.priority) {

@@ -165,6 +165,16 @@ t.test('workloads', async (t) => {
   t.same(create('cronjobs', { spec: { schedule: '*/5 1-3 * jan mon', jobTemplate } }), []);
 });
 
+t.test("the owners that turn off a node's preemption for resizes", async (t) => {
+  const refusal = (disableResizePreemption: string[]) =>
+    create('nodes', { spec: { podPreemptionPolicy: { disableResizePreemption } } });
+  const field = 'spec.podPreemptionPolicy.disableResizePreemption';
+  t.same(refusal(['example.com/a', 'b']), []);
+  t.same(refusal(['a', 'a']), [`${field}[1]: Duplicate value: "a"`]);
+  t.match(refusal(['a b']), [`${field}[0]: Invalid value: "a b"`]);
+  t.match(refusal(Array.from({ length: 21 }, (_, index) => `a${index}`)), [`${field}: Too many: 21`]);
+});
+
 t.test('stateful sets', async (t) => {
   const refusal = (spec: object, metadata: object = {}) =>
     create('statefulsets', { metadata, spec: { selector, template, ...spec } });
@@ -175,6 +185,10 @@ t.test('stateful sets', async (t) => {
   ]);
   t.same(refusal({ updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } }), [
     'spec.updateStrategy.rollingUpdate.maxUnavailable: Invalid value: 0: cannot be 0',
+  ]);
+  t.same(refusal({ updateStrategy: { type: 'Recreate' } }), []);
+  t.match(refusal({ updateStrategy: { type: 'Recreate', rollingUpdate: {} } }), [
+    /^spec.updateStrategy.rollingUpdate: .*only allowed for updateStrategy 'RollingUpdate'$/,
   ]);
   const claim = { metadata: { name: 'data' }, spec: { accessModes: ['ReadWriteOnce'] } };
   t.same(refusal({ volumeClaimTemplates: [claim] }), [

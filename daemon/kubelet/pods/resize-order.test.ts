@@ -1,11 +1,11 @@
 import t from 'tap';
 import { resizeProblemInTurn } from './resize-order.ts';
 
-function resize(resizeDeferredAt, { priority = 0, isGuaranteed = false, cpu = '1300m' } = {}) {
+function resize(resizeDeferredAt, { priority = 0, preemptionPolicy, isGuaranteed = false, cpu = '1300m' } = {}) {
   const podWith = (cpu) => {
     const requests = { cpu, memory: '1Mi' };
     const resources = { requests, ...(isGuaranteed && { limits: requests }) };
-    return { metadata: {}, spec: { priority, containers: [{ name: 'main', resources }] } };
+    return { metadata: {}, spec: { priority, preemptionPolicy, containers: [{ name: 'main', resources }] } };
   };
   return { pod: podWith('100m'), wanted: podWith(cpu), resizeDeferredAt };
 }
@@ -16,6 +16,7 @@ const granted = (...all) =>
 t.test('of the resizes that compete, the first in order is granted', async (t) => {
   t.strictSame(granted(resize(1), resize(2, { isGuaranteed: true }), resize(3, { priority: 1 })), [false, false, true]);
   t.strictSame(granted(resize(1), resize(2, { isGuaranteed: true })), [false, true]);
+  t.strictSame(granted(resize(1, { isGuaranteed: true, preemptionPolicy: 'Never' }), resize(2)), [false, true]);
   t.strictSame(granted(resize(undefined), resize(2), resize(1)), [false, false, true]);
   t.strictSame(granted(resize(1, { cpu: '1950m' }), resize(2)), [false, true], 'one that does not fit blocks none');
 });

@@ -8,9 +8,12 @@ type Resize = Pick<PodState, 'pod' | 'wanted' | 'resizeDeferredAt'>;
 
 const isGuaranteed = ({ wanted }: Resize): number => Number(qosClass(wanted) === 'Guaranteed');
 
-/** Sorts resizes by priority, then by QoS class, then by the time waited. */
+const mayPreempt = ({ wanted }: Resize): number => Number(wanted.spec.preemptionPolicy !== 'Never');
+
+/** Sorts resizes by priority, QoS class and the time waited. A pod that cannot preempt does not take the room that its peer has made. */
 const compareResizes = (one: Resize, other: Resize): number =>
   (other.wanted.spec.priority ?? 0) - (one.wanted.spec.priority ?? 0) ||
+  mayPreempt(other) - mayPreempt(one) ||
   isGuaranteed(other) - isGuaranteed(one) ||
   (one.resizeDeferredAt ?? Number.MAX_VALUE) - (other.resizeDeferredAt ?? Number.MAX_VALUE);
 

@@ -11,12 +11,15 @@ export const imageLocality: SchedulerPlugin = {
   interests: [],
   scorerFor({ pod: { pod }, cache }) {
     const containers = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
-    const images = containers.flatMap(({ image }) => (image === undefined ? [] : normalizedImageName(image)));
+    const images = [
+      ...containers.map(({ image }) => image),
+      ...(pod.spec.volumes ?? []).flatMap(({ image }) => image?.reference ?? []),
+    ].map((name = '') => normalizedImageName(name));
     const shares = images.map((image) => (cache.imageNodes.get(image) ?? 0) / cache.nodes.length);
     if (!shares.some((share) => share > 0)) {
       return undefined;
     }
-    const maxThreshold = maxContainerThreshold * containers.length;
+    const maxThreshold = maxContainerThreshold * images.length;
     return {
       score(node) {
         let sum = 0;

@@ -24,7 +24,7 @@ function lacking(names: readonly string[], unresolvable: boolean): Rejection {
 }
 
 /** Returns the resources that the node lacks for the pod; undefined when it fits. */
-function misfit(pod: PodInfo, node: NodeInfo): Rejection | undefined {
+export function misfit(pod: PodInfo, node: NodeInfo): Rejection | undefined {
   const { requests } = pod;
   const { allocatable, requested } = node;
   const full = node.pods.size + 1 > node.allowedPods;
@@ -127,7 +127,14 @@ function leastAllocated(requested: number, capacity: number): number {
   return requested > capacity ? 0 : Math.floor(((capacity - requested) * 100) / capacity);
 }
 
-/** Prefers nodes on which CPU and memory would be used to a like degree. */
+/** From 50 to 100, which means that equal shares of the node's CPU and memory are requested. */
+export function balanceOf({ allocatable }: NodeInfo, milliCpu: number, memory: number): number {
+  if (allocatable.milliCpu === 0 || allocatable.memory === 0) return 100;
+  const difference = Math.min(1, milliCpu / allocatable.milliCpu) - Math.min(1, memory / allocatable.memory);
+  return Math.floor((1 - Math.abs(difference) / 2) * 100);
+}
+
+/** Prefers the nodes whose use of CPU and memory the pod would even out. A pod that changes nothing scores 75. */
 export const nodeResourcesBalancedAllocation: SchedulerPlugin = {
   name: 'NodeResourcesBalancedAllocation',
   weight: 1,
@@ -139,13 +146,9 @@ export const nodeResourcesBalancedAllocation: SchedulerPlugin = {
     }
     return {
       score(node) {
-        const { allocatable, requested } = node;
-        if (allocatable.milliCpu === 0 || allocatable.memory === 0) {
-          return 100;
-        }
-        const cpu = Math.min(1, (requested.milliCpu + requests.milliCpu) / allocatable.milliCpu);
-        const memory = Math.min(1, (requested.memory + requests.memory) / allocatable.memory);
-        return Math.floor((1 - Math.abs(cpu - memory) / 2) * 100);
+        const { milliCpu, memory } = node.requested;
+        const withPod = balanceOf(node, milliCpu + requests.milliCpu, memory + requests.memory);
+        return 75 + Math.floor((withPod - balanceOf(node, milliCpu, memory)) / 2);
       },
     };
   },

@@ -4,7 +4,6 @@ import { type Cycle, rejection, type SchedulerPlugin } from '../plugin.ts';
 import type { PodInfo } from '../pod-info.ts';
 
 const full = rejection('node(s) exceed max volume count');
-const noDriver = rejection("node(s) didn't have the CSI driver of a volume", true);
 
 /** The pod's volumes that a storage driver attaches, by driver; a volume has the same name for all its pods. */
 function volumesOf({ listers }: Cycle, { claims, namespace }: PodInfo): Map<string, Set<string>> {
@@ -70,14 +69,13 @@ export const nodeVolumeLimits: SchedulerPlugin = {
     }
     const wanted = volumesOf(cycle, cycle.pod);
     const { csiDrivers, csiNodes } = cycle.listers;
-    const required = [...wanted.keys()].filter(
-      (name) => csiDrivers.lister.get(name)?.spec.preventPodSchedulingIfMissing,
-    );
+    const required = [...wanted.keys()]
+      .filter((name) => csiDrivers.lister.get(name)?.spec.preventPodSchedulingIfMissing)
+      .map((driver) => ({ driver, absence: rejection(`${driver} CSI driver is not installed on the node`) }));
     const filter = (node: NodeInfo) => {
-      const has = (driver: string) => csiNodes.lister.get(node.name)?.spec.drivers?.some(({ name }) => name === driver);
-      if (!required.every(has)) {
-        return noDriver;
-      }
+      const installed = csiNodes.lister.get(node.name)?.spec.drivers;
+      const missing = required.find(({ driver }) => !installed?.some(({ name }) => name === driver));
+      if (missing !== undefined) return missing.absence;
       return exceeds(cycle, wanted, node) ? full : undefined;
     };
     return wanted.size === 0 ? undefined : { filter };

@@ -1,4 +1,4 @@
-import { LabelMatcher, labelSelectorMatcher, matchNothing, newRequirement } from '../../apimachinery/label-selector.ts';
+import { LabelMatcher, labelSelectorMatcher, newRequirement } from '../../apimachinery/label-selector.ts';
 import { nodeMatchesPod } from '../../apimachinery/node-selector.ts';
 import { controllerOf } from '../../apimachinery/owner-reference.ts';
 import { repellingEffects, untoleratedTaint } from '../../apimachinery/taints.ts';
@@ -50,8 +50,6 @@ function selectorOf(pod: Pod, { labelSelector, matchLabelKeys = [] }: TopologySp
   const more = matchLabelKeys
     .filter((key) => own(pod.metadata.labels, key) !== undefined)
     .map((key) => newRequirement(key, 'in', [pod.metadata.labels![key]!]));
-  // As upstream, an empty selector counts no pods.
-  if (more.length === 0 && selector.isEverything) return matchNothing;
   return more.length === 0 || selector.isNothing ? selector : new LabelMatcher([...selector.requirements, ...more]);
 }
 

@@ -52,10 +52,13 @@ t.test('emptier and evenly used nodes', async (t) => {
   const nodes = ['4', '6'].map((cpu, index) => node(`n${index + 1}`, { capacity: { cpu, memory: '10k' } }));
   const wanting = scoredPod('p', { requests: { cpu: '3', memory: '5k' } });
   t.same(ratings(nodeResourcesFit, wanting, nodes), [37, 50]);
-  t.same(ratings(nodeResourcesBalancedAllocation, wanting, nodes), [87, 100]);
+  t.same(ratings(nodeResourcesBalancedAllocation, wanting, nodes), [68, 75]);
   t.same(ratings(nodeResourcesBalancedAllocation, scoredPod('p'), nodes), undefined, 'no requests, no balance');
   const busy = scoredPod('b', { requests: { cpu: '2', memory: '5k' }, nodeName: 'n1' });
   t.same(ratings(nodeResourcesFit, wanting, nodes, [busy]), [0, 50]);
+  const lopsided = scoredPod('l', { requests: { memory: '5k' }, nodeName: 'n1' });
+  const computing = scoredPod('p', { requests: { cpu: '1' } });
+  t.same(ratings(nodeResourcesBalancedAllocation, computing, nodes, [lopsided]), [81, 70], 'it evens out n1');
 });
 
 t.test('preferred node affinity', async (t) => {
@@ -89,6 +92,8 @@ t.test('images', async (t) => {
   t.same(ratings(imageLocality, wanting, [having('n1', 250 * mib), node('n2')]), [10, 0]);
   t.same(ratings(imageLocality, wanting, [having('n1', 4000 * mib), having('n2', 10 * mib)]), [100, 0]);
   t.same(ratings(imageLocality, wanting, [node('n1')]), undefined);
+  const mounting = scoredPod('p', { volumes: [{ name: 'v', image: { reference: 'example.com/app' } }] });
+  t.same(ratings(imageLocality, mounting, [having('n1', 1000 * mib)]), [49], 'a volume is one of its two images');
 });
 
 t.test('pods of a service spread over nodes and zones by default', async (t) => {

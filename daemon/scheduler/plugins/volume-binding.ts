@@ -1,8 +1,8 @@
 import { claimNameOf, ownershipProblem } from '../../apimachinery/attached-volume.ts';
 import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
-import { parseQuantity } from '../../apimachinery/quantity.ts';
+import { parseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../apimachinery/types/core-v1.ts';
-import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
+import type { CSIStorageCapacity, StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import {
   allowsNode,
   availableVolumes,
@@ -20,6 +20,7 @@ import type { NodeInfo } from '../node-info.ts';
 import {
   type Cycle,
   type NodeFilter,
+  type NodeScorer,
   type Rejection,
   type Reservation,
   rejection,
@@ -120,32 +121,32 @@ function whyNotProvisioned(cycle: Cycle, claim: PersistentVolumeClaim, node: Nod
     return bindConflict;
   }
   if (!allowsNode(storageClass, node.node)) return bindConflict;
-  return hasSpace(cycle, claim, storageClass, node) ? undefined : notEnoughSpace;
+  return storageFor(cycle, claim, node) === 'none' ? notEnoughSpace : undefined;
 }
 
-/** Checks the capacity that a CSI driver publishes. A driver that publishes none is assumed to have enough. */
-function hasSpace(
-  { listers }: Cycle,
+/** Finds the claim room in the capacity that a CSI driver publishes. A driver that publishes none is assumed to have enough. */
+function storageFor(
+  cycle: Cycle,
   claim: PersistentVolumeClaim,
-  storageClass: StorageClass,
   node: NodeInfo,
-): boolean {
+): CSIStorageCapacity | 'unpublished' | 'none' {
+  const { csiDrivers, storageCapacities } = cycle.listers;
   const request = claim.spec?.resources?.requests?.['storage'];
-  const driver = listers.csiDrivers.lister.get(storageClass.provisioner);
-  if (request === undefined || driver?.spec.storageCapacity !== true) {
-    return true;
-  }
+  const driver = csiDrivers.lister.get(storageClassOf(cycle, claim)?.provisioner ?? '');
+  if (request === undefined || driver?.spec.storageCapacity !== true) return 'unpublished';
+
   const wanted = parseQuantity(request);
-  return listers.storageCapacities.lister.list().some(({ storageClassName, nodeTopology, ...room }) => {
+  const found = storageCapacities.lister.list().find(({ storageClassName, nodeTopology, ...room }) => {
     const largest = room.maximumVolumeSize ?? room.capacity;
     return (
-      storageClassName === storageClass.metadata.name &&
+      storageClassName === classOf(claim) &&
       largest !== undefined &&
       parseQuantity(largest).compare(wanted) >= 0 &&
       nodeTopology !== undefined &&
       labelSelectorMatcher(nodeTopology).matches(node.node?.metadata.labels)
     );
   });
+  return found ?? 'none';
 }
 
 /** How each delayed claim would get a volume on the node, or why one could not. */
@@ -197,6 +198,40 @@ function volumeFilter(cycle: Cycle): NodeFilter | Rejection | undefined {
   );
 }
 
+/**
+ * The percentage of storage that the claims leave free, averaged over their classes. Existing volumes decide if a claim gets
+ * one. Otherwise the published capacity does, which the claims of a class share.
+ */
+function freeShare(cycle: Cycle, bindings: readonly ClaimBinding[], node: NodeInfo): number {
+  const existing = bindings.filter(({ volume }) => volume !== undefined);
+  const classes = new Map<string, { requested: number; capacity: number }>();
+  for (const { claim, volume } of existing.length > 0 ? existing : bindings) {
+    const storage = volume === undefined ? storageFor(cycle, claim, node) : undefined;
+    if (typeof storage === 'string') continue;
+    const sums = classes.getOrInsert(classOf(claim), { requested: 0, capacity: 0 });
+    sums.requested += unitsOf(claim.spec.resources?.requests?.['storage']);
+    if (storage === undefined) sums.capacity += unitsOf(volume?.spec.capacity?.['storage']);
+    else sums.capacity = unitsOf(storage.capacity);
+  }
+
+  let total = 0;
+  for (const { requested, capacity } of classes.values())
+    if (requested < capacity) total += 100 - Math.floor((100 * requested) / capacity);
+  return Math.round(total / Math.max(1, classes.size));
+}
+
+function volumeScorer(cycle: Cycle): NodeScorer | undefined {
+  if (cycle.pod.claims.length === 0) return undefined;
+  const claims = claimsOf(cycle);
+  if ('reasons' in claims || claims.delayed.length === 0) return undefined;
+  return {
+    score(node) {
+      const bindings = bindingsOn(cycle, claims, node);
+      return 'reasons' in bindings ? 0 : freeShare(cycle, bindings, node);
+    },
+  };
+}
+
 function reserveVolumes(cycle: Cycle, node: NodeInfo): Reservation | undefined {
   if (cycle.pod.claims.length === 0) return undefined;
   const claims = claimsOf(cycle);
@@ -208,8 +243,9 @@ function reserveVolumes(cycle: Cycle, node: NodeInfo): Reservation | undefined {
 /** Bound claims tie the pod to where their volumes are; claims that wait for a consumer are bound for the node chosen. */
 export const volumeBinding: SchedulerPlugin = {
   name: 'VolumeBinding',
-  weight: 0,
+  weight: 1,
   interests: [{ on: ['VolumeChange', 'NodeAdd', 'NodeUpdate'] }],
   filterFor: volumeFilter,
+  scorerFor: volumeScorer,
   reserve: reserveVolumes,
 };

@@ -23,6 +23,7 @@ export function defaultCsiDriver(driver: CSIDriver): void {
   }
   spec.requiresRepublish ??= false;
   spec.seLinuxMount ??= false;
+  spec.preventPodSchedulingIfMissing ??= false;
 }
 
 export function defaultVolumeAttachment(attachment: VolumeAttachment): void {

@@ -3,7 +3,7 @@ import { equalJson } from '../../../apimachinery/json-value.ts';
 import { labelKeyErrors, labelValueErrors } from '../../../apimachinery/label-syntax.ts';
 import type { Namespace, Node } from '../../../apimachinery/types/core-v1.ts';
 import { cidrErrors, repeatsFamily } from '../addresses.ts';
-import { duplicate, type Errors, forbidden, invalid, invalidAll } from '../field-error.ts';
+import { duplicate, type Errors, forbidden, invalid, invalidAll, refuseRepeated, tooMany } from '../field-error.ts';
 import { validateStandardFinalizer } from '../object-meta.ts';
 import { shownAddress, shownTaint } from '../server-form.ts';
 import { validateQuantityOf } from './resources.ts';
@@ -38,10 +38,24 @@ function validateNodeStatus({ status }: Node, errors: Errors): void {
   }
 }
 
+const mostPreemptionOwners = 20;
+
+function validatePreemptionPolicy({ spec }: Node, errors: Errors): void {
+  const field = 'spec.podPreemptionPolicy.disableResizePreemption';
+  const owners = spec.podPreemptionPolicy?.disableResizePreemption ?? [];
+  if (owners.length > mostPreemptionOwners) {
+    tooMany(errors, field, owners.length, mostPreemptionOwners);
+    return;
+  }
+  for (const [index, owner] of owners.entries()) invalidAll(errors, `${field}[${index}]`, owner, labelKeyErrors(owner));
+  refuseRepeated(owners, field, errors);
+}
+
 export function validateNode(node: Node, errors: Errors): void {
   const { spec } = node;
   if (spec.taints !== undefined) validateTaints(spec.taints, errors);
   validateNodeStatus(node, errors);
+  validatePreemptionPolicy(node, errors);
   for (const [index, cidr] of (spec.podCIDRs ?? []).entries()) {
     invalidAll(errors, `spec.podCIDRs[${index}]`, cidr, cidrErrors(cidr));
   }
