@@ -7,6 +7,7 @@ import {
   runValidate,
   runValidateUpdate,
 } from '../validation/builtin-validation.ts';
+import { laterPodRulesOf } from '../validation/core/later-pod-rules.ts';
 import type { Errors } from '../validation/field-error.ts';
 import { type NameCheck, validateObjectMeta } from '../validation/object-meta.ts';
 import type { FieldError, UpdateStrategy } from './resource-descriptor.ts';
@@ -58,6 +59,7 @@ export function validationOf(handle: Resource): RowValidation {
       ? pathSegment
       : (text) => [...pathSegment(text), ...name(text)];
   const isLoose = kind.anyFinalizer ?? looseGroups.has(handle.group);
+  const laterRules = laterPodRulesOf(handle);
   const withMeta = (
     object: KubernetesObject,
     rest: (errors: Errors) => void,
@@ -70,13 +72,18 @@ export function validationOf(handle: Resource): RowValidation {
     return errors;
   };
   return {
-    validate: (object) => withMeta(object, (errors) => runValidate(kind.validate, object, errors)),
+    validate: (object) =>
+      withMeta(object, (errors) => {
+        runValidate(kind.validate, object, errors);
+        laterRules?.(object, undefined, errors);
+      }),
     validateUpdate: (object, old, { identity }) =>
       withMeta(
         object,
         (errors) => {
           if (kind.validateUpdate === undefined) runValidate(kind.validate, object, errors);
           else runValidateUpdate(kind.validateUpdate, object, old, errors, identity.name);
+          laterRules?.(object, old, errors);
         },
         nameInUpdate,
       ),
@@ -88,6 +95,9 @@ export function validationOf(handle: Resource): RowValidation {
         isLoose || kind.statusChecks === 'no finalizers',
       ),
     subresource: (subresource) => (object, old) =>
-      withMeta(object, (errors) => runValidateUpdate(kind.subresources?.[subresource], object, old, errors)),
+      withMeta(object, (errors) => {
+        runValidateUpdate(kind.subresources?.[subresource], object, old, errors);
+        laterRules?.(object, old, errors);
+      }),
   };
 }

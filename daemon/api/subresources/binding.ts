@@ -1,4 +1,5 @@
 import { copyJson } from '../../apimachinery/json-value.ts';
+import { dns1123Subdomain } from '../../apimachinery/name-syntax.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Binding, Pod } from '../../apimachinery/types/core-v1.ts';
 import { withManagedFields } from '../patch/managers.ts';
@@ -6,27 +7,29 @@ import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate, VirtualResource } from '../resource-api.ts';
 import { badRequest, conflict, invalid } from '../status-errors.ts';
+import { type Errors, invalidAll, notSupported, required } from '../validation/field-error.ts';
+import { validateAnnotations, validateLabels } from '../validation/object-meta.ts';
 
 const bindingKind = { group: '', version: 'v1', kind: 'Binding', definition: 'io.k8s.api.core.v1.Binding' };
+
+function bindingErrors({ metadata, target }: Binding): Errors {
+  const errors: Errors = [];
+  const isNode = !target?.kind || target.kind === 'Node';
+  if (!isNode) notSupported(errors, 'target.kind', target.kind, ['Node', '<empty>']);
+  if (!target?.name) required(errors, 'target.name');
+  else if (isNode) invalidAll(errors, 'target.name', target.name, dns1123Subdomain(target.name));
+  validateAnnotations(metadata.annotations, 'metadata.annotations', errors);
+  validateLabels(metadata.labels, 'metadata.labels', errors);
+  return errors;
+}
 
 /** Binds a pod to a node: sets `spec.nodeName` once, and the PodScheduled condition. */
 async function bind({ api, row, namespace, name, body, write }: SubresourceCreate): Promise<object> {
   const binding = body as Binding;
-  const { target } = binding;
   if ((binding.metadata.name ?? name) !== name) throw badRequest('name in URL does not match name in Binding object');
-  if (target?.kind !== undefined && target.kind !== '' && target.kind !== 'Node') {
-    throw invalid(bindingKind, name, [
-      {
-        type: 'FieldValueNotSupported',
-        field: 'target.kind',
-        detail: `Unsupported value: ${JSON.stringify(target.kind)}: supported values: "Node", "<empty>"`,
-      },
-    ]);
-  }
-  if (!target?.name) {
-    throw invalid(bindingKind, name, [{ type: 'FieldValueRequired', field: 'target.name', detail: 'Required value' }]);
-  }
-  const nodeName = target.name;
+  const errors = bindingErrors(binding);
+  if (errors.length > 0) throw invalid(bindingKind, name, errors);
+  const nodeName = binding.target.name ?? '';
   await api.registry.writes.update(
     { row, namespace, name, subresource: 'binding' },
     (current) => {

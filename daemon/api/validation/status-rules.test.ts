@@ -66,7 +66,7 @@ t.test('how a Job goes on', async (t) => {
     'status.succeeded: Invalid value: 1: cannot decrease the succeeded counter',
   ]);
   t.same(change({ startTime: start }, { startTime: end }), [
-    'status.startTime: Required value: startTime cannot be removed for unsuspended job',
+    `status.startTime: Invalid value: "${end}": field is immutable for unsuspended job once set`,
   ]);
   const resumed = { startTime: end, conditions: [{ type: 'Suspended', status: 'False' }] };
   t.same(change({ startTime: start, ...conditions('Suspended') }, resumed), []);

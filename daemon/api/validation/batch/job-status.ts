@@ -250,7 +250,7 @@ function validateCourse(job: Job, old: Job, errors: Errors): void {
   }
   const isResuming = conditionIs(old, 'Suspended') && conditionIs(job, 'Suspended', 'False');
   if (before.startTime !== undefined && startTime !== before.startTime && spec.suspend !== true && !isResuming) {
-    required(errors, 'status.startTime', 'startTime cannot be removed for unsuspended job');
+    invalid(errors, 'status.startTime', startTime ?? null, 'field is immutable for unsuspended job once set');
   }
   const [wasMet, isMet] = [conditionIs(old, 'SuccessCriteriaMet'), conditionIs(job, 'SuccessCriteriaMet')];
   if (wasMet && !isMet) refuse(errors, status, 'conditions', 'cannot disable the SuccessCriteriaMet=True condition');

@@ -275,7 +275,7 @@ export function validateVolumes(
     const before = errors.length;
     const source = onlySource(volume, sourceOrder, at, errors);
     if (source !== undefined) validateVolumeSource(volume, source, `${at}.${source}`, errors);
-    // A template may leave it to admission.
+    // later-pod-rules.ts has this rule for templates.
     if (source === 'image' && isPod && !volume.image?.reference) required(errors, `${at}.image.reference`);
     if (!volume.name) required(errors, `${at}.name`);
     else {
