@@ -120,3 +120,10 @@ t.test('follows the scale of a custom owner, whatever owns a finished pod', asyn
   await cluster.advance(10);
   t.equal((await statusOf(cluster))?.expectedPods, 3);
 });
+
+t.test('a pod that loses its label no longer counts', async (t) => {
+  await using cluster = await started({ minAvailable: 3 }, 4);
+  await cluster.patch(pods, { ...key, name: 'web-0' }, { metadata: { labels: null } });
+  await cluster.advance(1);
+  t.match(await statusOf(cluster), { currentHealthy: 3, disruptionsAllowed: 0 });
+});

@@ -252,3 +252,28 @@ t.test('Endpoints over capacity keep a share of each subset', async (t) => {
   const { subsets, truncated } = endpointSubsets(service(), members);
   t.same([truncated, ...subsets.map(({ addresses }) => addresses?.length)], [true, 800, 200]);
 });
+
+t.test('a headless Service without ports or families keeps its slice as it is', async (t) => {
+  const bare = { ...service(), spec: { clusterIP: 'None', selector: labels } };
+  await using cluster = await started(bare, [backendPod(1)], 'endpointslice-controller', 'endpoints-controller');
+  await cluster.advance(5);
+  const before = await cluster.all(endpointslices);
+  t.equal(before.flatMap((slice) => slice.endpoints).length, 1);
+  await cluster.restart();
+  await cluster.advance(5);
+  t.same(await cluster.all(endpointslices), before);
+});
+
+t.test('a Service that is created again at once gets a slice of its own', async (t) => {
+  await using cluster = await started(service(), [backendPod(1)]);
+  const [{ metadata }] = await cluster.all(endpointslices);
+  const [, , { metadata: owner }] = await Promise.all([
+    cluster.client.delete(services, { namespace: 'default', name: 'web' }),
+    cluster.client.delete(endpointslices, { namespace: 'default', name: metadata.name }),
+    cluster.client.create(services, service()),
+  ]);
+  await cluster.advance(1);
+  t.match(await cluster.all(endpointslices), [
+    { metadata: { ownerReferences: [{ uid: owner.uid }] }, endpoints: [{ addresses: ['10.244.0.2'] }] },
+  ]);
+});

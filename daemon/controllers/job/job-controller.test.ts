@@ -271,3 +271,34 @@ t.test('a pod whose creation goes unanswered while the cache lags is not created
   t.equal(client.actions.filter(({ verb, resource }) => verb === 'create' && resource === 'pods').length, 1);
   t.match(await statusOf(cluster), { active: 1 });
 });
+
+const statusNow = async (cluster: TestCluster) => (await cluster.get(jobs, 'default/work')).status;
+
+t.test('the pods that run stay active while a failed one waits for its replacement', async (t) => {
+  await using cluster = await started(job({ parallelism: 2, completions: 2 }));
+  await cluster.runPods();
+  await finish(cluster, (await running(cluster))[0], 1);
+  await cluster.advance(2);
+  t.match(await statusNow(cluster), { active: 1, ready: 1, failed: 1 });
+});
+
+t.test('a ready pod that cannot be deleted stays ready', async (t) => {
+  await using cluster = await started(job({ parallelism: 2, completions: 2 }));
+  await cluster.runPods();
+  cluster.refuse('delete', 'pods');
+  await cluster.edit(jobs, 'default/work', { parallelism: 1 });
+  await cluster.advance(2);
+  t.match(await statusNow(cluster), { active: 2, ready: 2 });
+});
+
+t.test('the removal of a finalizer is repeated until it succeeds', async (t) => {
+  await using cluster = await started(job({ completions: 1 }));
+  const allow = cluster.refuse('patch', 'pods');
+  await finish(cluster, (await running(cluster))[0], 0);
+  await cluster.advance(2);
+  t.equal((await cluster.all(pods))[0].metadata.finalizers.length, 1);
+  allow();
+  await cluster.advance(10);
+  t.same((await cluster.all(pods))[0].metadata.finalizers ?? [], []);
+  t.equal((await statusNow(cluster)).succeeded, 1);
+});

@@ -155,3 +155,14 @@ t.test('of nodes that want a volume in the same moment, one gets it', async (t) 
   await cluster.advance(1);
   t.equal((await cluster.names(volumeattachments)).length, 1);
 });
+
+t.test('an attachment goes after its driver has ceased to need it', async (t) => {
+  await using cluster = await started();
+  await cluster.client.create(pods, podWithVolume('a', 'n1'));
+  await cluster.advance(1);
+  await attacher(cluster);
+  await cluster.edit(csidrivers, driver, { attachRequired: false });
+  await cluster.client.delete(pods, { namespace: 'default', name: 'a' }, { gracePeriodSeconds: 0 });
+  await cluster.advance(1);
+  t.same(await cluster.names(volumeattachments), []);
+});
