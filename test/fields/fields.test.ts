@@ -19,7 +19,7 @@ const kinds = Object.entries({
 }).flatMap(([group, names]) => names.split(' ').map((name) => `io.k8s.api.${group}.v1.${name}`));
 
 /** Types that are handled as a whole: label selectors and the other common ones, references, and the conditions of workloads. */
-const shared = /\.apimachinery\.|\.ObjectReference$|\.(Replica\w+|Deployment|Job)Condition$/;
+const shared = /\.apimachinery\.|\.ObjectReference$|\.(Replica\w+|Deployment|StatefulSet|Job)Condition$/;
 /** Of a type with `metadata`: these say nothing themselves. */
 const envelope = ['apiVersion', 'kind', 'metadata', 'spec', 'status'];
 

@@ -311,7 +311,7 @@ const workloadRows: readonly Row[] = [
     StatefulSetPersistentVolumeClaimRetentionPolicy: 'whenDeleted whenScaled',
     StatefulSetUpdateStrategy: 'rollingUpdate type',
     RollingUpdateStatefulSetStrategy: 'partition',
-    StatefulSetStatus: 'currentReplicas currentRevision updateRevision',
+    StatefulSetStatus: 'conditions currentReplicas currentRevision updateRevision',
   }),
   honoured(controller('daemonset/daemonset-controller'), {
     DaemonSetSpec: 'selector template updateStrategy',
@@ -360,7 +360,7 @@ const workloadRows: readonly Row[] = [
   }),
   honoured(fieldEffects, { JobSpec: 'manualSelector' }),
   stored('no controller acts on it, as upstream', { PodTemplate: 'template' }),
-  unset('as upstream', { StatefulSetStatus: 'conditions', DaemonSetStatus: 'conditions' }),
+  unset('as upstream', { DaemonSetStatus: 'conditions' }),
 ];
 
 const storageRows: readonly Row[] = [
@@ -375,6 +375,7 @@ const storageRows: readonly Row[] = [
     PersistentVolumeStatus: 'lastPhaseTransitionTime phase reason',
     StorageClass: 'mountOptions parameters provisioner reclaimPolicy volumeBindingMode',
   }),
+  honoured(controller('volume/volume-protection'), { PersistentVolumeClaimCondition: 'reason' }),
   honoured(unit('scheduler/volumes/bind-volumes'), { VolumeNodeAffinity: 'required' }),
   honoured(unit('scheduler/scheduler'), {
     PodSpec: 'nodeName',
@@ -459,7 +460,7 @@ const storageRows: readonly Row[] = [
   stored('for the sidecars of a CSI driver', {
     VolumeResourceRequirements: 'limits',
     PersistentVolumeClaimStatus: 'modifyVolumeStatus',
-    PersistentVolumeClaimCondition: 'lastProbeTime reason',
+    PersistentVolumeClaimCondition: 'lastProbeTime',
     CSIPersistentVolumeSource: 'controllerExpandSecretRef controllerPublishSecretRef readOnly',
     VolumeAttachmentSource: 'inlineVolumeSpec',
     VolumeAttachmentStatus: 'detachError',

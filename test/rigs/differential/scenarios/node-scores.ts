@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import type { SchedulerPlugin } from '../../../../daemon/scheduler/plugin.ts';
 import { defaultPlugins } from '../../../../daemon/scheduler/plugins.ts';
+import { asRecorded } from './newer.ts';
 
 /** Weights are multiplied by this, so that the tie-break is worth less than one point. */
 const scale = 1000;
@@ -17,6 +18,7 @@ const upstreamWeights = {
   NodeResourcesFit: 1,
   NodeResourcesBalancedAllocation: 1,
   ImageLocality: 1,
+  VolumeBinding: 1,
 };
 
 export interface NodeScore {
@@ -68,7 +70,7 @@ export function loggingPlugins(log: NodeScore[]): SchedulerPlugin[] {
     const names = nodes.map(({ name }) => name);
     return { score: ({ name }) => tieBreak(name, names) };
   };
-  return [...defaultPlugins.map(logging), { name: 'TieBreak', weight: 1, interests: [], scorerFor }];
+  return [...defaultPlugins.map(asRecorded).map(logging), { name: 'TieBreak', weight: 1, interests: [], scorerFor }];
 }
 
 /** Starts the extender that breaks kube-scheduler's ties, and returns the configuration that uses it. */

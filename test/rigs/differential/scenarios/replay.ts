@@ -1,6 +1,7 @@
 import { mockDate } from '../../../../daemon/lib/testing/mock-date.ts';
 import { BalsaControlPlane } from './balsa.ts';
 import { type Checkpoint, ScenarioCluster } from './cluster.ts';
+import { newerStates } from './newer.ts';
 import type { Scenario } from './scenario.ts';
 import { stateDifferences } from './state.ts';
 
@@ -9,6 +10,7 @@ export async function replay(scenario: Scenario, upstream: readonly Checkpoint[]
   const controlPlane = new BalsaControlPlane();
   const restoreDate = mockDate(controlPlane.clock);
   const ours = await ScenarioCluster.run(scenario, controlPlane).finally(restoreDate);
+  const known = [...(scenario.known ?? []), ...newerStates.filter(({ title }) => title?.test(scenario.title) ?? true)];
   const seen = new Set<string>();
   const lines: string[] = [];
   for (let index = 0; index < Math.max(1, ours.length, upstream.length); index++) {
@@ -20,7 +22,7 @@ export async function replay(scenario: Scenario, upstream: readonly Checkpoint[]
       ];
     for (const difference of stateDifferences(own[1], theirs[1])) {
       const line = `${own[0]}: ${difference}`;
-      if (seen.has(difference) || scenario.known?.some((known) => known.line.test(line))) continue;
+      if (seen.has(difference) || known.some((one) => one.line.test(line))) continue;
       seen.add(difference);
       lines.push(line);
     }
