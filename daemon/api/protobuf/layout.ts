@@ -129,6 +129,7 @@ const inlined: Readonly<Record<string, Embedded>> = {
       resizePolicy: 23,
       restartPolicy: 24,
       restartPolicyRules: 25,
+      hostCgroupNamespace: 26,
     },
   },
   'core.v1.ConfigMapEnvSource': { n: 1, fields: { name: 1 } },
