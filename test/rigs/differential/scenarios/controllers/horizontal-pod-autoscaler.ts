@@ -150,6 +150,10 @@ export const scenarios: Scenarios = {
     ignore: /^Pod |^Fleet .*status|(twin|rival) .*(ScalingLimited|desiredReplicas)/,
     known: [
       {
+        line: /\.status\.(observedGeneration is "current"|conditions\.ScaledToZero is "False.*), upstream has undefined/,
+        why: 'Kubernetes 1.37 has added these, after the recording.',
+      },
+      {
         line: /is "False: AmbiguousSelector.*has "False: AmbiguousSelector/,
         why: 'Upstream lists the HPAs in random order.',
       },
