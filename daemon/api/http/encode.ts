@@ -32,6 +32,7 @@ export function listMeta(page: ListPage) {
     resourceVersion: String(page.revision),
     ...(page.continue === undefined ? {} : { continue: page.continue }),
     ...(page.remaining === undefined ? {} : { remainingItemCount: page.remaining }),
+    ...(page.shardSelector === undefined ? {} : { shardInfo: { selector: page.shardSelector } }),
   };
 }
 

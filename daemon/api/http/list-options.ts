@@ -66,6 +66,7 @@ export function selectionFrom(row: ResourceDescriptor, request: ResourceRequest,
   return selectionOf(row, {
     namespace: row.handle.namespaced ? request.namespace : '',
     labelSelector: query.get('labelSelector') ?? '',
+    shardSelector: query.get('shardSelector') ?? '',
     // A watch of one object by its path is a watch of that name.
     fieldSelector: request.name === '' ? fieldSelector : `metadata.name=${request.name}`,
   });

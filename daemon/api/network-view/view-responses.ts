@@ -23,6 +23,7 @@ const maxBacklogBytes = 64 * 1024;
 const unsupportedParameters = [
   'labelSelector',
   'fieldSelector',
+  'shardSelector',
   'continue',
   'resourceVersionMatch',
   'sendInitialEvents',

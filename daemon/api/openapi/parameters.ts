@@ -32,7 +32,7 @@ const queries = {
   resourceVersion: ['string', 'The version to read at or to watch from.'],
   resourceVersionMatch: ['string', 'How resourceVersion binds: Exact or NotOlderThan.'],
   sendInitialEvents: ['boolean', 'Start a watch with the objects that are there.'],
-  shardSelector: ['string', 'Which part of the objects (not in use).'],
+  shardSelector: ['string', 'Only objects whose UID or namespace has a hash in these ranges.'],
   sinceSeconds: ['integer', 'Only what is at most so old.'],
   stderr: ['boolean', 'Send the standard error.'],
   stdin: ['boolean', 'Take the standard input.'],

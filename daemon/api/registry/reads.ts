@@ -4,15 +4,23 @@ import { inTimeSlices, TimeSlices } from '../../lib/time-slices.ts';
 import type { Store } from '../../store/store.ts';
 import { StoreError } from '../../store/store.ts';
 import { missingObjectAdvice } from '../k3s-advice.ts';
-import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
-import { badRequest, expired, notFound, timeout, tooLargeResourceVersion, unexplained } from '../status-errors.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
+import {
+  badRequest,
+  expired,
+  invalid,
+  notFound,
+  timeout,
+  tooLargeResourceVersion,
+  unexplained,
+} from '../status-errors.ts';
 import type { ReadBarrier } from '../watchcache/read-barrier.ts';
 import type { ResourceCache } from '../watchcache/resource-cache.ts';
 import { storePages } from '../watchcache/store-pages.ts';
 import { UnreadableObject } from '../watchcache/unreadable-object.ts';
 import { decodeKeyValue, registryPrefix, storeKey, type WatchCaches } from '../watchcache/watch-caches.ts';
 import { type ContinueToken, decodeContinue, encodeContinue, justAfter } from './continue-token.ts';
-import { looksAtConverted, maySelect, type Selection, selects } from './selection.ts';
+import { hasSelectors, looksAtConverted, maySelect, type Selection, selects } from './selection.ts';
 import { cacheKey, type StoredObject, viewOf, viewsOf } from './stored-object.ts';
 
 export interface ListQuery {
@@ -33,6 +41,8 @@ export interface ListPage {
   readonly revision: number;
   readonly continue?: string;
   readonly remaining?: number;
+  /** The shard that the items were selected by. */
+  readonly shardSelector?: string | undefined;
 }
 
 /** How long a read waits for the caches to reach the revision it asks for. */
@@ -56,8 +66,12 @@ export class Reads {
 
   async get(row: ResourceDescriptor, namespace: string, name: string, resourceVersion?: string): Promise<StoredObject> {
     const key = cacheKey(namespace, name);
-    if (resourceVersion) await this.reach(resourceVersion);
-    else {
+    if (resourceVersion) {
+      parseRevision(resourceVersion, (problem) =>
+        invalid({ group: row.handle.group, kind: row.handle.resource }, name, [problem]),
+      );
+      await this.reach(resourceVersion);
+    } else {
       const revision = await this.#barrier.revision();
       if (this.#hub.revision < revision && !(await this.#isCached(row, key, revision))) await this.#catchUp(revision);
     }
@@ -85,7 +99,9 @@ export class Reads {
       const revision = token.revision > 0 ? token.revision : await this.#fresh();
       return this.#listAt(cache, query, revision, limit, token);
     }
-    const asked = parseRevision(query.resourceVersion, 'invalid resource version: ');
+    const asked = parseRevision(query.resourceVersion, (problem) =>
+      badRequest(`invalid resource version: ${inWords(problem)}`),
+    );
     // Without a word of how to match, the pages of a list are those of the revision that is named.
     const isPaged = limit > 0 && (query.resourceVersion ?? '0') !== '0' && query.resourceVersion !== '';
     if (match === 'Exact' || (match === '' && isPaged)) {
@@ -140,7 +156,7 @@ export class Reads {
       return one !== undefined && selects(selection, one) ? [one] : [];
     }
     const all = cache.list(selection.namespace);
-    if (selection.labels === undefined && selection.fields === undefined) return all;
+    if (!hasSelectors(selection)) return all;
     if (looksAtConverted(selection)) await viewsOf(all, selection.row);
     const selected: StoredObject[] = [];
     await inTimeSlices(all, (stored) => {
@@ -162,14 +178,13 @@ export class Reads {
     const items = from === 0 && to === selected.length ? selected : selected.slice(from, to);
     const { row } = selection;
     const viewed = await viewsOf(items, row);
-    if (to === selected.length) return { row, items: viewed, revision };
+    const page = { row, items: viewed, revision, shardSelector: selection.shard?.selector };
+    if (to === selected.length) return page;
     return {
-      row,
-      items: viewed,
-      revision,
+      ...page,
       continue: encodeContinue({ revision, start: justAfter(selected[to - 1]!.key.slice(below.length)) }),
       // As in Kubernetes, the remaining items are not counted for a list with a selector.
-      ...(selection.labels === undefined && selection.fields === undefined ? { remaining: selected.length - to } : {}),
+      ...(hasSelectors(selection) ? {} : { remaining: selected.length - to }),
     };
   }
 
@@ -283,12 +298,16 @@ function expiredContinue(token: ContinueToken): Error {
   return error;
 }
 
-/** A resourceVersion parameter as a revision. Fails with 400 where it is said what it is `about`, else with a bare 500. */
-export function parseRevision(text: string | undefined, about = ''): number {
+const inWords = ({ field, detail }: FieldError): string => `${field}: ${detail}`;
+
+/** A resourceVersion parameter as a revision. Each verb has its own refusal; that of a watch is a bare 500. */
+export function parseRevision(
+  text: string | undefined,
+  refusal: (problem: FieldError) => Error = (problem) => unexplained(inWords(problem)),
+): number {
   if (text === undefined || text === '') return 0;
   const revision = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(revision)) return revision;
   const why = `strconv.ParseUint: parsing "${text}": invalid syntax`;
-  const message = `resourceVersion: Invalid value: "${text}": ${why}`;
-  throw about === '' ? unexplained(message) : badRequest(`${about}${message}`);
+  throw refusal({ type: 'FieldValueInvalid', field: 'resourceVersion', detail: `Invalid value: "${text}": ${why}` });
 }

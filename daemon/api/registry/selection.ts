@@ -5,6 +5,7 @@ import { isServerRole, nodeLabelFor } from '../../apimachinery/node-roles.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { badRequest } from '../status-errors.ts';
 import type { CacheEvent } from '../watchcache/resource-cache.ts';
+import { parseShard, type Shard } from './shard.ts';
 import type { StoredObject } from './stored-object.ts';
 
 /** Which objects of a resource a list or watch is about. */
@@ -14,6 +15,7 @@ export interface Selection {
   readonly namespace: string;
   readonly labels: LabelMatcher | undefined;
   readonly fields: FieldMatcher | undefined;
+  readonly shard: Shard | undefined;
   /** The one name that can match, when the field selector demands it. */
   readonly name: string | undefined;
   /** Equal selections have equal ids. */
@@ -46,7 +48,12 @@ class NodeRoleMatcher extends LabelMatcher {
 /** Parses the selectors of a list or watch. Fails with 400 in Kubernetes' words. */
 export function selectionOf(
   row: ResourceDescriptor,
-  options: { readonly namespace?: string; readonly labelSelector?: string; readonly fieldSelector?: string },
+  options: {
+    readonly namespace?: string;
+    readonly labelSelector?: string;
+    readonly fieldSelector?: string;
+    readonly shardSelector?: string;
+  },
 ): Selection {
   const namespace = options.namespace ?? '';
   let labels: LabelMatcher | undefined;
@@ -74,20 +81,26 @@ export function selectionOf(
       );
     }
   }
-  const id = `${namespace}\n${labels?.toString() ?? ''}\n${fields?.toString() ?? ''}`;
-  return { row, namespace, labels, fields, name: fields?.exact('metadata.name'), id };
+  const shard = options.shardSelector ? parseShard(options.shardSelector) : undefined;
+  // The shard comes before the fields, whose values may hold a newline.
+  const id = `${namespace}\n${labels?.toString() ?? ''}\n${shard?.selector ?? ''}\n${fields?.toString() ?? ''}`;
+  return { row, namespace, labels, fields, shard, name: fields?.exact('metadata.name'), id };
+}
+
+export function hasSelectors({ labels, fields, shard }: Selection): boolean {
+  return labels !== undefined || fields !== undefined || shard !== undefined;
 }
 
 /** Selectors look at the object as it is shown: where a webhook makes that of it, it has to be asked first. */
-export function looksAtConverted({ row, labels, fields }: Selection): boolean {
-  return row.convert !== undefined && (labels !== undefined || fields !== undefined);
+export function looksAtConverted(selection: Selection): boolean {
+  return selection.row.convert !== undefined && hasSelectors(selection);
 }
 
 /** Widens a selection to every object that could match after conversion to another version. */
 export function beforeConversion(selection: Selection): Selection {
   const { namespace, name } = selection;
-  const id = `${namespace}\n\n${name === undefined ? '' : `metadata.name=${name}`}`;
-  return { ...selection, labels: undefined, fields: undefined, id };
+  const id = `${namespace}\n\n\n${name === undefined ? '' : `metadata.name=${name}`}`;
+  return { ...selection, labels: undefined, fields: undefined, shard: undefined, id };
 }
 
 /** Whether an object of that namespace and name is selected, as far as those tell. */
@@ -98,7 +111,7 @@ export function maySelect(selection: Selection, object: Pick<StoredObject, 'name
 
 /** Whether a stored object (of the stored version) is selected. */
 export function selects(selection: Selection, stored: StoredObject): boolean {
-  if (!maySelect(selection, stored)) return false;
+  if (!maySelect(selection, stored) || selection.shard?.holds(stored) === false) return false;
   const { row, labels: wantedLabels, fields: wantedFields } = selection;
   if (wantedLabels === undefined && wantedFields === undefined) return true;
   const { labels, fields } = stored.viewAs(row).selectableBy(row);
@@ -120,7 +133,7 @@ export function selectEvent(
   event: Omit<CacheEvent, 'time' | 'bytes'>,
 ): SelectedEvent | undefined {
   const { row } = selection;
-  if (selection.labels === undefined && selection.fields === undefined) {
+  if (!hasSelectors(selection)) {
     if (selection.namespace !== '' && event.object.namespace !== selection.namespace) return undefined;
     if (selection.name !== undefined && event.object.name !== selection.name) return undefined;
     const selected = { type: event.type, object: event.object.viewAs(row) };
