@@ -127,7 +127,7 @@ export async function sendShared(
   body.end();
 }
 
-function sayGzip(headers: ResponseHeaders): void {
+export function sayGzip(headers: ResponseHeaders): void {
   headers['Content-Encoding'] = 'gzip';
   headers['Vary'] = headers['Vary'] === undefined ? 'Accept-Encoding' : `${headers['Vary']}, Accept-Encoding`;
 }

@@ -15,8 +15,9 @@ import { checkListOptions, selectionFrom } from './list-options.ts';
 import { includeObjectParameter, integerParameter } from './options.ts';
 import { representationFor } from './representation.ts';
 import type { HandlerContext } from './resource-handler.ts';
-import { commonHeaders } from './response.ts';
+import { acceptsGzip, commonHeaders, sayGzip } from './response.ts';
 import { type ResponseClaim, responseBudget } from './response-budget.ts';
+import { WatchGzip } from './watch-gzip.ts';
 import { watchEvents } from './watch-metrics.ts';
 import { isWebSocketRequest, linesAsText, offeredProtocols, respondInMessages } from './websocket.ts';
 
@@ -62,6 +63,16 @@ function watchQueryOf({ info: { query }, request, onlyPresent }: WatchContext, r
   };
 }
 
+function openStream({ exchange, warnings }: WatchContext, query: WatchQuery, format: string): ResponseStream {
+  const headers = commonHeaders(exchange, warnings);
+  headers['Content-Type'] = format === 'protobuf' ? protobufWatchType : 'application/json';
+  const isWatchList = query.sendInitialEvents === true && query.allowBookmarks;
+  if (!isWatchList || !acceptsGzip(exchange) || isWebSocketRequest(exchange)) return exchange.stream(200, headers);
+
+  sayGzip(headers);
+  return new WatchGzip(exchange.stream(200, headers));
+}
+
 /** Serves a watch, as lines of JSON or frames of protobuf, until the client leaves or the watch ends. */
 export async function serveWatch(
   api: Pick<ResourceApi, 'registry'>,
@@ -90,16 +101,14 @@ export async function serveWatch(
   });
   // The first frames may come before the watch function has returned: the response begins with them.
   const open = (): ResponseStream => {
-    if (stream === undefined) {
-      const headers = commonHeaders(exchange, context.warnings);
-      headers['Content-Type'] = format === 'protobuf' ? protobufWatchType : 'application/json';
-      stream = exchange.stream(200, headers);
-    }
+    stream ??= openStream(context, watchQuery, format);
     return stream;
   };
   let pending: Buffer[] = [];
   let pendingBytes = 0;
   let scheduled = false;
+  /** The first bookmark ends the initial events. */
+  let hasBookmark = false;
   const flush = (): void => {
     scheduled = false;
     const frames = pending;
@@ -108,6 +117,7 @@ export async function serveWatch(
     if (closed || frames.length === 0) return;
     const target = open();
     target.write(joined(frames));
+    if (hasBookmark && target instanceof WatchGzip) target.stopCompressing();
     if (claim !== undefined) void target.drained().then(claim.release);
     claim = undefined;
   };
@@ -165,6 +175,7 @@ export async function serveWatch(
       onBookmark: (object) => {
         send(bookmarkFrame(row, object, form, includeObject, format, isFirst));
         isFirst = false;
+        hasBookmark = true;
       },
       onEnd: end,
     },
