@@ -1,5 +1,7 @@
 import t from 'tap';
 import { Program } from '../../apimachinery/cel/program.ts';
+import { equal } from '../../apimachinery/cel/values.ts';
+import { celValue } from './cel-value.ts';
 import { ruleType } from './rule-types.ts';
 import { sizesWithin } from './schema-sizes.ts';
 
@@ -55,9 +57,24 @@ const cases: readonly (readonly [schema: object, rule: string, cost: number])[] 
   [string, "self.lowerAscii() == 'lower!'", 314575],
   [map({ type: 'integer' }), 'oldSelf.size() == self.size()', 5],
   [map({ type: 'string', format: 'date-time' }), 'self["a"] == self["b"]', 8],
+  [object, 'type(self) == type(self)', 5],
+  [{ ...string, maxLength: 300 }, "url(self).getHostname().matches('^[a-z]+$')", 364],
+  [{ ...string, maxLength: 300 }, "url(self).getEscapedPath().matches('^/[a-z]+$')", 1205],
 ];
 
 t.test('rules are estimated to cost what they cost the original', async (t) => {
   for (const [schema, rule, expected] of cases)
     t.equal(cost(schema, rule), expected, `${rule} ${JSON.stringify(schema)}`);
+});
+
+t.test("an object's name has at most 253 characters, or what its schema allows", async (t) => {
+  const bytes = (schema: object, name: string) => sizesWithin(schema, true)(['metadata', name]);
+  t.same([bytes(object, 'name'), bytes(object, 'generateName')], [4 * 253, 4 * 252]);
+  const metadata = { type: 'object', properties: { name: { ...string, maxLength: 10 } } };
+  t.equal(bytes({ type: 'object', properties: { metadata } }, 'name'), 40);
+});
+
+t.test('a set equals a list of its elements in any order, but none that repeats one', async (t) => {
+  const set = celValue([1, 2], list({ type: 'integer' }, { 'x-kubernetes-list-type': 'set' }));
+  t.same([equal(set, [2n, 1n]), equal(set, [1n, 1n])], [true, false]);
 });

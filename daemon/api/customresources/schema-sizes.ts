@@ -55,6 +55,19 @@ function mostElements(schema: JsonSchema): number {
 /** Keys are as good as empty to upstream. */
 const key: JsonSchema = { type: 'string', maxLength: 0 };
 
+const longestName = 253;
+
+function boundedMetadata(declared: JsonSchema | undefined): JsonSchema {
+  const text = (name: string, most: number): JsonSchema => ({
+    type: 'string',
+    maxLength: Math.min(declared?.properties?.[name]?.maxLength ?? most, most),
+  });
+  return {
+    type: 'object',
+    properties: { name: text('name', longestName), generateName: text('generateName', longestName - 1) },
+  };
+}
+
 function below(schema: JsonSchema, step: string, isResource: boolean): JsonSchema | undefined {
   const values = typeof schema.additionalProperties === 'object' ? schema.additionalProperties : undefined;
   if (step === '@items' || step === '@values') return schema.items ?? values;
@@ -62,10 +75,11 @@ function below(schema: JsonSchema, step: string, isResource: boolean): JsonSchem
   const name = propertyNamed(step);
   const declared = own(schema.properties, name);
   if (!isResource && schema['x-kubernetes-embedded-resource'] !== true) return declared;
-  // A schema's limits on the name count only if the schema declares all the standard fields that rules can see.
+  // A schema that declares all the standard fields that rules can see is taken as it is, without the bound on names.
   const { kind, apiVersion, metadata } = schema.properties ?? {};
   const isWhole = kind && apiVersion && metadata?.properties?.['name'] && metadata.properties['generateName'];
-  return isWhole ? declared : (own(resourceFields, name) ?? declared);
+  if (isWhole) return declared;
+  return name === 'metadata' ? boundedMetadata(declared) : (own(resourceFields, name) ?? declared);
 }
 
 /** How large the parts of a value of the schema can be. */

@@ -38,10 +38,12 @@ const judged: readonly (readonly [schema: object, value: unknown, ...problems: s
   [
     { type: 'string', allOf: [{ minLength: 2 }] },
     'x',
-    'a: Invalid value: "x": a in body should be at least 2 chars long',
+    'a: Too short: must be at least 2 characters',
     '<nil>: Invalid value: "": "a" must validate all the schemas (allOf). None validated',
   ],
   [{ type: 'array', 'x-kubernetes-list-type': 'set' }, ['x', 'x', 'x'], 'a[1]: Duplicate value: "x"'],
+  [{ type: 'array', minItems: 2 }, ['x'], 'a: Too few: 1: must have at least 2 items'],
+  [{ type: 'object', minProperties: 1 }, {}, 'a: Too few: 0: must have at least 1 item'],
   [embedded, {}, 'a.apiVersion: Required value', 'a.kind: Required value'],
   [embedded, { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'Any Name', labels: { b: 'c' } } }],
   [

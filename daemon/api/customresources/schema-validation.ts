@@ -4,7 +4,7 @@ import { goFloat } from '../../apimachinery/go-value.ts';
 import { equalJson, isObject, type JsonObject } from '../../apimachinery/json-value.ts';
 import { matchesFormat } from '../../apimachinery/string-formats.ts';
 import { own } from '../../lib/own-keys.ts';
-import { type Errors, notSupported, tooMany } from '../validation/field-error.ts';
+import { type Errors, notSupported, tooFew, tooMany, tooShort } from '../validation/field-error.ts';
 import type { Correlation } from './correlation.ts';
 import { fieldPath, type JsonSchema, propertySchema } from './json-schema.ts';
 
@@ -121,7 +121,7 @@ function checkString(value: string, schema: JsonSchema, path: string, errors: Er
     const detail = `Too long: may not be more than ${maxLength} ${maxLength === 1 ? 'byte' : 'bytes'}`;
     errors.push({ type: 'FieldValueTooLong', field: rooted(path), detail });
   } else if (minLength !== undefined && length < minLength) {
-    fail(errors, path, value, `${inBody(path)} should be at least ${minLength} chars long`);
+    tooShort(errors, rooted(path), minLength);
   } else if (pattern !== undefined) {
     const problem = patternProblem(pattern);
     if (problem !== undefined) {
@@ -139,9 +139,7 @@ function checkArray(value: readonly unknown[], schema: JsonSchema, path: string,
     for (const [index, item] of value.entries())
       validateValue(item, items, `${path}[${index}]`, errors, before?.item(item, schema));
   }
-  if (minItems !== undefined && value.length < minItems) {
-    fail(errors, path, value.length, `${inBody(path)} should have at least ${minItems} items`);
-  }
+  if (minItems !== undefined && value.length < minItems) tooFew(errors, rooted(path), value.length, minItems);
   if (maxItems !== undefined && value.length > maxItems) tooMany(errors, rooted(path), value.length, maxItems);
 }
 
@@ -149,7 +147,7 @@ function checkObject(value: JsonObject, schema: JsonSchema, path: string, errors
   const names = Object.keys(value);
   const { minProperties, maxProperties } = schema;
   if (minProperties !== undefined && names.length < minProperties) {
-    fail(errors, path, names.length, `${inBody(path)} should have at least ${minProperties} properties`);
+    tooFew(errors, rooted(path), names.length, minProperties);
   }
   if (maxProperties !== undefined && names.length > maxProperties) {
     tooMany(errors, rooted(path), names.length, maxProperties);

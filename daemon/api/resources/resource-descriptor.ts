@@ -10,7 +10,9 @@ export interface FieldError {
     | 'FieldValueDuplicate'
     | 'FieldValueForbidden'
     | 'FieldValueTooLong'
+    | 'FieldValueTooShort'
     | 'FieldValueTooMany'
+    | 'FieldValueTooFew'
     | 'FieldValueNotFound'
     | 'FieldValueTypeInvalid'
     | 'InternalError';

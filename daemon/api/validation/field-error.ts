@@ -73,6 +73,16 @@ export function tooMany(errors: Errors, field: string, actual: number, most: num
   errors.push({ type: 'FieldValueTooMany', field, detail: `Too many: ${actual}: must have at most ${most} ${items}` });
 }
 
+export function tooShort(errors: Errors, field: string, least: number): void {
+  const units = least === 1 ? 'character' : 'characters';
+  errors.push({ type: 'FieldValueTooShort', field, detail: `Too short: must be at least ${least} ${units}` });
+}
+
+export function tooFew(errors: Errors, field: string, actual: number, least: number): void {
+  const items = least === 1 ? 'item' : 'items';
+  errors.push({ type: 'FieldValueTooFew', field, detail: `Too few: ${actual}: must have at least ${least} ${items}` });
+}
+
 /** Pushes one `Invalid value` for each message: the way name and format checks report. */
 export function invalidAll(errors: Errors, field: string, value: unknown, messages: readonly string[]): void {
   for (const message of messages) invalid(errors, field, value, message);

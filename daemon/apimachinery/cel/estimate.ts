@@ -29,7 +29,7 @@ interface Estimate extends Known {
 type Scope = ReadonlyMap<string, Known>;
 
 const unlimited = Number.POSITIVE_INFINITY;
-const fixedTypes: ReadonlySet<string> = new Set(['bool', 'int', 'uint', 'double', 'timestamp', 'duration']);
+const fixedTypes: ReadonlySet<string> = new Set(['bool', 'int', 'uint', 'double', 'timestamp', 'duration', 'type']);
 const isFixed = ({ name, of }: CelType): boolean => (name === 'optional_type' ? isFixed(of[0]!) : fixedTypes.has(name));
 const total = (estimates: readonly Estimate[]): number => estimates.reduce((sum, { cost }) => sum + cost, 0);
 const largest = (all: readonly Known[]): number => all.reduce((size, { most }) => Math.max(size, most ?? unlimited), 0);

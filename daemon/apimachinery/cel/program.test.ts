@@ -58,6 +58,8 @@ const true_: readonly (readonly [string, unknown?])[] = [
   ['semver("1.10.0").isGreaterThan(semver("1.9.9")) && semver("1.0.0-rc.1").isLessThan(semver("1.0.0"))'],
   ['semver("v1.02", true) == semver("1.2.0") && !isSemver("1.2") && semver("3.2.1").minor() == 2'],
   ['cidr("10.1.2.3/8").masked() == cidr("10.0.0.0/8") && ip.isCanonical("::1") && !ip.isCanonical("::01")'],
+  ['cidr("10.0.0.0/8").isMask() && !cidr("10.0.0.1/8").isMask() && cidr("::1/128").isMask()'],
+  ['self.includes(2) && !self.includes(3) && "ab".includes("ab") && !"ab".includes("a")', [1, 2]],
   ['quantity("1") == quantity("1000m") && strings.quote("a") == "\\"a\\""'],
   ['duration("90s") > duration("1m") && timestamp("2024-01-02T03:04:05Z").getFullYear() == 2024'],
 ];

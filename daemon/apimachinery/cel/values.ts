@@ -225,7 +225,11 @@ export function equal(left: Value, right: Value): boolean {
   if (left.length !== others.length) return false;
   if (!(left instanceof UnorderedList)) return left.every((item, index) => equalParts(item, others[index]));
   const known = left.byIdentity();
-  return others.every((item) => equalParts(item, known.get(left.identify(item))));
+  // Without the count, `[1, 1]` would equal the set of 1 and 2.
+  return (
+    others.every((item) => equalParts(item, known.get(left.identify(item)))) &&
+    left.byIdentity(others).size === known.size
+  );
 }
 
 const order = <T>(left: T, right: T): number => (left < right ? -1 : left > right ? 1 : 0);

@@ -122,6 +122,7 @@ export const addresses: Library = {
   'isCIDR(string): bool': { run: canRead(readCidr), cost },
   'string(net.CIDR): string': ({ range }: Cidr) => range.cidr,
   '(net.CIDR).ip(): net.IP': ({ address }: Cidr) => address,
+  '(net.CIDR).isMask(): bool': ({ address, range }: Cidr) => address.ip.value === range.first,
   '(net.CIDR).masked(): net.CIDR': ({ range, bits }: Cidr) =>
     new Cidr({ family: range.family, value: range.first }, bits),
   '(net.CIDR).prefixLength(): int': ({ bits }: Cidr) => BigInt(bits),

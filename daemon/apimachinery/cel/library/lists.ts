@@ -119,7 +119,10 @@ export const lists: Library = {
     ),
   },
   'lists.range(int): list(int)': {
-    run: (count: bigint) => Array.from({ length: Number(count) }, (_, index) => BigInt(index)),
+    run: (count: bigint) =>
+      count < 0n
+        ? fail(`lists.range: size must be non-negative, got ${count}`)
+        : Array.from({ length: Number(count) }, (_, index) => BigInt(index)),
     ...making((count: Extent) => known(count, Number.POSITIVE_INFINITY)),
   },
   '(list(T)).reverse(): list(T)': { run: (list: List) => list.toReversed(), ...making((list: Extent) => list.most) },

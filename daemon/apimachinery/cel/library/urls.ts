@@ -2,7 +2,7 @@ import { parseRequestUri, type RequestUri } from '../../request-uri.ts';
 import { reading, spend } from '../cost.ts';
 import { fail } from '../errors.ts';
 import { Instance, MadeMap, type Value } from '../values.ts';
-import { forEach, type Library } from './library.ts';
+import { type Extent, forEach, type Library } from './library.ts';
 
 function read(text: string): RequestUri {
   const uri = parseRequestUri(text);
@@ -61,9 +61,13 @@ export const urls: Library = {
     return typeof parseRequestUri(text) !== 'string';
   },
   ...forEach(Object.entries(getters), ([signature, get]) => ({
-    [`(kubernetes.URL).${signature}`]: ({ text, parts }: Url) => {
-      spend(Math.floor(text.length / 100));
-      return get(parts);
+    [`(kubernetes.URL).${signature}`]: {
+      run: ({ text, parts }: Url) => {
+        spend(Math.floor(text.length / 100));
+        return get(parts);
+      },
+      // An escaped byte takes three characters.
+      size: (url: Extent) => (signature.startsWith('getEscapedPath') ? 3 : 1) * url.most,
     },
   })),
 };
