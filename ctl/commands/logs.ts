@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
+import { pollUntil } from '../../daemon/lib/retry.ts';
 import type { KeptLog, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
 import { withServer } from '../client/connection.ts';
 import { isNotFound } from '../client/errors.ts';
@@ -9,7 +10,7 @@ import { flagSeconds } from '../command-line/durations.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { describeRun, failureOf } from '../objects/log-choice.ts';
 import { defaultContainerOf, NoSelectorError, podIfReadable, podNameIn } from '../objects/pod-choice.ts';
-import { asFacts, behindNames, chunksOf, type LogLine, podsLogs } from '../objects/pod-logs.ts';
+import { asFacts, behindNames, chunksOf, isAboutToStart, type LogLine, podsLogs } from '../objects/pod-logs.ts';
 import { coloured } from '../output/colours.ts';
 import { type OutputFlags, outputOption, streamItem } from '../output/output.ts';
 import { escapeControls } from '../output/terminal.ts';
@@ -47,10 +48,21 @@ function pointToFailure(pod: Pod, container: string): void {
   note(`To see ${describeRun(run)}: balsactl logs ${name} ${flags}`);
 }
 
+/** Waits as long as kubectl does. After that, the request for the log says why there is none. */
+async function waitForStart(client: ControlClient, namespace: string, name: string, container: string): Promise<void> {
+  await pollUntil(() => podIfReadable(client, namespace, name), {
+    isDone: (pod) => pod === undefined || !isAboutToStart(pod, container),
+    onPending: (_pod, index) => index === 0 && note(`Waiting for pod ${name} to start`),
+    intervalMs: 500,
+    timeoutMs: 20_000,
+  });
+}
+
 async function printPodLog(client: ControlClient, pod: string, request: Request, flags: LogsFlags): Promise<void> {
   const object = request.container === '' ? await podIfReadable(client, request.namespace, pod) : undefined;
   const container = request.container || defaultContainerOf(object);
   if (object !== undefined && !request.previous) pointToFailure(object, container);
+  if (request.follow && !request.previous) await waitForStart(client, request.namespace, pod, container);
   const chunks = chunksOf(client, { ...request, pod, container });
   if (!flags.output) for await (const chunk of chunks) process.stdout.write(chunk);
   else

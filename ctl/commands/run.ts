@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { within } from '../../daemon/lib/bounded-wait.ts';
+import { errorMessage } from '../../daemon/lib/errors.ts';
 import { ApplyResponse_Outcome, LogsRequest } from '../../proto/generated/balsa/control/v1/control.ts';
 import { apiOf } from '../client/api-client.ts';
 import { withServer } from '../client/connection.ts';
@@ -9,7 +10,7 @@ import type { ControlClient } from '../client/services.ts';
 import { UsageError } from '../command-line/usage-error.ts';
 import { ifReadable } from '../losses/report.ts';
 import { watch } from '../objects/objects.ts';
-import { chunksOf } from '../objects/pod-logs.ts';
+import { logPrinter } from '../objects/pod-logs.ts';
 import { jsonOption, type OutputFlags, tell } from '../output/output.ts';
 import { runSession } from './exec.ts';
 import { impliedPlace, type NamespaceFlags, NamespaceOption } from './namespace-flag.ts';
@@ -88,8 +89,11 @@ const exitReportTimeoutMs = 20_000;
 async function attach(client: ControlClient, pod: string, flags: RunFlags): Promise<number> {
   const { namespace = '', tty = false } = flags;
   const target = { namespace, pod, container: '' };
+  const printLog = logPrinter(client, LogsRequest.create(target), (chunk) => process.stdout.write(chunk));
   let code = await waitFor('start', client, pod, namespace);
   if (code === undefined) {
+    // A session shows only what is printed after its start. A user who may attach need not have the right to logs.
+    await printLog().catch((error) => process.stderr.write(`Cannot show earlier output: ${errorMessage(error)}\n`));
     if (tty) process.stderr.write("If you don't see a command prompt, try pressing enter.\n");
     // This code says only whether attaching worked.
     const sessionCode = await runSession(client, { ...target, command: [], stdin: true, tty });
@@ -97,7 +101,7 @@ async function attach(client: ControlClient, pod: string, flags: RunFlags): Prom
     code ??= sessionCode;
     if (sessionCode === 0) return code;
   }
-  for await (const chunk of chunksOf(client, LogsRequest.create(target))) process.stdout.write(chunk);
+  await printLog();
   return code;
 }
 

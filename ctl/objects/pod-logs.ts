@@ -1,3 +1,4 @@
+import { statusesOf } from '../../daemon/apimachinery/pod-containers.ts';
 import type { Pod } from '../../daemon/apimachinery/types/core-v1.ts';
 import * as resources from '../../daemon/apimachinery/types/resources.ts';
 import { endsWithin, sleepUnlessAborted } from '../../daemon/lib/bounded-wait.ts';
@@ -12,6 +13,34 @@ import { noneFound, watch } from './objects.ts';
 
 export async function* chunksOf(client: ControlClient, request: LogsRequest): AsyncGenerator<Buffer> {
   for await (const { chunk } of client.logs(request)) yield chunk;
+}
+
+/** Returns a function that prints the part of a log that its earlier calls have not printed. */
+export function logPrinter(
+  client: ControlClient,
+  request: LogsRequest,
+  write: (chunk: Buffer) => void,
+): () => Promise<void> {
+  let printed = 0;
+  return async () => {
+    let read = 0;
+    for await (const chunk of chunksOf(client, request)) {
+      const fresh = chunk.subarray(Math.max(printed - read, 0));
+      read += chunk.length;
+      printed += fresh.length;
+      write(fresh);
+    }
+  };
+}
+
+/** Whether a container has no log yet, and nothing says that it fails to start. */
+export function isAboutToStart(pod: Pod, container: string): boolean {
+  const waiting = statusesOf(pod).find(({ name }) => name === container)?.state?.waiting;
+  if (waiting === undefined) return pod.status?.phase === 'Pending' && statusesOf(pod).length === 0;
+  return (
+    ['ContainerCreating', 'PodInitializing'].includes(waiting.reason ?? '') &&
+    startedContainers(pod, container).length === 0
+  );
 }
 
 function whyNoLog({ metadata: { name, namespace }, spec, status }: Pod, wanted: string): string {
