@@ -50,10 +50,12 @@ t.test('an object is created, read, updated and deleted', async (t) => {
     code: 409,
   });
   const deleted = await http.delete(`${configmaps}/one`);
+  const { resourceVersion } = deleted.body.metadata;
+  t.ok(Number(resourceVersion) > Number(created.body.metadata.resourceVersion));
   t.same(deleted.body, {
     kind: 'Status',
     apiVersion: 'v1',
-    metadata: {},
+    metadata: { resourceVersion },
     status: 'Success',
     details: { name: 'one', kind: 'configmaps', uid: created.body.metadata.uid },
   });
@@ -113,7 +115,7 @@ t.test('failures are the Status objects that Kubernetes sends', async (t) => {
   });
   const unknown = await http.get('/nonsense');
   t.equal(unknown.code, 404);
-  t.equal(unknown.text, '404 page not found\n');
+  t.match(unknown.body, { kind: 'Status', reason: 'NotFound', message: '404 page not found' });
   t.match((await http.put(configmaps, cm('x'))).body, { code: 405, reason: 'MethodNotAllowed' });
 });
 

@@ -88,6 +88,11 @@ export function forbidden(resource: GroupResource, name: string, why: string): A
   return apiError('Forbidden', `${what}: ${why}`, resourceDetails(resource, name));
 }
 
+/** For a path that belongs to no API that the server knows. */
+export function noSuchPath(): ApiError {
+  return apiError('NotFound', '404 page not found');
+}
+
 export function methodNotSupported(resource: GroupResource, action: string): ApiError {
   return apiError(
     'MethodNotAllowed',
@@ -181,12 +186,22 @@ function firstErrors(errors: readonly FieldError[]): readonly FieldError[] {
   return errors;
 }
 
+/** Returns the response to a binding or an eviction. `resourceVersion`: the pod's after it. */
+export function createdStatus(resourceVersion: string | undefined): Status {
+  return { kind: 'Status', apiVersion: 'v1', metadata: { resourceVersion }, status: 'Success', code: 201 };
+}
+
 /** Returns the response to a deletion that has removed the object at once. */
-export function successStatus(resource: GroupResource, name: string, uid: string | undefined): Status {
+export function successStatus(
+  resource: GroupResource,
+  name: string,
+  uid: string | undefined,
+  revision: number,
+): Status {
   return {
     kind: 'Status',
     apiVersion: 'v1',
-    metadata: {},
+    metadata: { resourceVersion: String(revision) },
     status: 'Success',
     details: resourceDetails(resource, name, uid === undefined ? {} : { uid }),
   };

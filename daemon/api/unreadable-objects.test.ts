@@ -15,6 +15,7 @@ import { overlayStore } from '../store/overlay-store.ts';
 import type { Store } from '../store/store.ts';
 import { TestingHttp } from './testing/http.ts';
 import { serveApi } from './testing/serve-api.ts';
+import { grantRole } from './testing/set-up.ts';
 
 const logger = createLogger('test', 'silent');
 const admin = { name: 'test', groups: ['system:masters'] };
@@ -95,6 +96,52 @@ t.test('a Secret whose key is missing is an error until the key is back or it is
   t.equal((await after.http.get(path)).code, 200);
   t.equal((await after.http.get(`${inDefault}/secrets`)).body.items.length, 1);
   await after.stop();
+});
+
+t.test('an unsafe deletion needs its own verb, and removes only what cannot be read', async (t) => {
+  const store = new MemoryStore();
+  await store.put({ key: Buffer.from('/registry/secrets/default/bad'), value: Buffer.from('{"meta}') });
+  const { http, connectAs, stop } = await serve(store);
+  t.teardown(stop);
+  const path = `${inDefault}/secrets`;
+  await http.create(path, { metadata: { name: 'good' } });
+  const option = 'ignoreStoreReadErrorWithClusterBreakingPotential';
+  const unsafe = { [option]: true };
+
+  t.match((await http.delete(`${path}/good`, unsafe)).body, { code: 409, message: 'the object is decodable' });
+  t.equal((await http.delete(`${path}/good?${option}=true`)).code, 409);
+  t.equal((await http.delete(`${path}/none`, unsafe)).code, 404);
+  t.match((await http.delete(path, unsafe)).body, { code: 422, message: 'not allowed with DELETECOLLECTION' });
+  t.match((await http.delete(`${path}/bad`, { ...unsafe, gracePeriodSeconds: 0 })).body, {
+    code: 422,
+    message: 'cannot be set together with .gracePeriodSeconds',
+  });
+  t.match((await http.post(`${inDefault}/pods/a/eviction`, { deleteOptions: unsafe })).body, {
+    code: 422,
+    message: 'can not be set for pod eviction',
+  });
+
+  const user = connectAs('user');
+  const grant = (verb: string) =>
+    grantRole(http, verb, [{ apiGroups: [''], resources: ['secrets'], verbs: [verb] }], { kind: 'User', name: 'user' });
+  await grant('delete');
+  t.match((await user.delete(`${path}/bad`, unsafe)).body, { code: 403, message: 'unsafe-delete-ignore-read-errors' });
+  await grant('unsafe-delete-ignore-read-errors');
+
+  const webhook = {
+    name: 'broken.example.com',
+    clientConfig: { service: { namespace: 'default', name: 'missing' } },
+    sideEffects: 'None',
+    admissionReviewVersions: ['v1'],
+    rules: [{ operations: ['DELETE'], apiGroups: [''], apiVersions: ['v1'], resources: ['secrets'] }],
+  };
+  const webhooks = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
+  await http.create(webhooks, { metadata: { name: 'broken' }, webhooks: [webhook] });
+  t.match((await user.delete(`${path}/bad`)).body, { message: 'broken.example.com' }, 'a plain deletion is admitted');
+  t.equal((await user.delete(`${path}/bad`, { ...unsafe, dryRun: ['All'] })).code, 200);
+  t.equal((await http.get(`${path}/bad`)).code, 500);
+  t.equal((await user.delete(`${path}/bad`, unsafe)).code, 200);
+  t.same([(await http.get(`${path}/bad`)).code, (await http.get(`${path}/good`)).code], [404, 200]);
 });
 
 t.test('a server starts when it can read nothing', async (t) => {

@@ -43,7 +43,7 @@ export class QuantityError extends Error {
  * A Kubernetes `resource.Quantity`: an exact number of billionths and the notation it was given in. Immutable.
  *
  * Finer parts than 1e-9 are rounded away from zero ("asking for some gives some"), and greater values than 2^63-1 are
- * capped when parsed, both as upstream does.
+ * capped when parsed. Upstream caps only those with a binary suffix.
  */
 export class Quantity {
   readonly nanos: bigint;

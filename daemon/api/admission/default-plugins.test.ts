@@ -45,6 +45,11 @@ t.test('a runtime class gives its overhead and its nodes', async (t) => {
     await refusalOf(pods, { metadata: { name: 'b' }, spec: { overhead: { cpu: '1' }, containers } }),
     'pods "b" is forbidden: pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead',
   );
+  t.equal((await http.post(pods, { metadata: { name: 'none' }, spec: { overhead: {}, containers } })).code, 201);
+  t.match((await http.post(pods, { metadata: { name: 'b' }, spec: { runtimeClassName: '', containers } })).body, {
+    code: 422,
+    message: 'spec.runtimeClassName: Invalid value: ""',
+  });
 });
 
 t.test('a new node is tainted until it is ready', async (t) => {
@@ -198,7 +203,10 @@ t.test('a kubelet gets tokens for the pods of its own node alone', async (t) => 
     'node requested token bound to a pod scheduled on a different node',
   );
   t.equal(await token(podReference('own', own)), 'a token');
-  t.equal(await token(podReference('own', own), ['vault']), 'audience "vault" not found in pod spec volume');
+  t.equal(
+    await token(podReference('own', own), ['vault']),
+    'system:node:n1 is not authorized to request tokens for audience "vault"',
+  );
 
   const rules = [{ apiGroups: [''], resources: ['vault'], verbs: ['request-serviceaccounts-token-audience'] }];
   await grantRole(http, 'vault', rules, { kind: 'Group', name: 'system:nodes' });
@@ -206,7 +214,10 @@ t.test('a kubelet gets tokens for the pods of its own node alone', async (t) => 
 
   const driver = { attachRequired: false, tokenRequests: [{ audience: 'disks' }] };
   await http.post('/apis/storage.k8s.io/v1/csidrivers', { metadata: { name: 'disks.example.com' }, spec: driver });
-  t.equal(await token(podReference('own', own), ['disks']), 'audience "disks" not found in pod spec volume');
+  t.equal(
+    await token(podReference('own', own), ['disks']),
+    'system:node:n1 is not authorized to request tokens for audience "disks"',
+  );
   const volumes = [{ name: 'disk', csi: { driver: 'disks.example.com' } }];
   await http.post(pods, { metadata: { name: 'disk' }, spec: { nodeName: 'n1', containers, volumes } });
   const { uid } = (await http.get(`${pods}/disk`)).body.metadata;

@@ -1,5 +1,4 @@
 import { k3sRuntimeClasses } from '../../apimachinery/balsa/k3s-runtimes.ts';
-import { sentEmpty } from '../../apimachinery/codec/sent-empty.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
 import { tryParseQuantity } from '../../apimachinery/quantity.ts';
 import type { Pod, Toleration } from '../../apimachinery/types/core-v1.ts';
@@ -19,7 +18,7 @@ type Amounts = Readonly<Record<string, string>>;
 export function runtimeClass(registry: () => Registry, hasK3sNames: boolean): AdmissionPlugin {
   const classOf = async (request: AdmissionRequest): Promise<RuntimeClass | undefined> => {
     const name = (request.object as Pod).spec?.runtimeClassName;
-    if (name === undefined) return undefined;
+    if (!name) return undefined;
     const classes = registry().require('node.k8s.io', 'v1', 'runtimeclasses');
     const found = registry().objects.cached(classes, name) ?? (await registry().objects.current(classes, name));
     const isOfK3s = k3sRuntimeClasses.has(name);
@@ -59,7 +58,7 @@ export function runtimeClass(registry: () => Registry, hasK3sNames: boolean): Ad
     async validate(request) {
       if (request.subresource !== '') return;
       const { spec } = request.object as Pod;
-      const overhead = spec?.overhead ?? (sentEmpty(spec).includes('overhead') ? {} : undefined);
+      const overhead = spec?.overhead;
       if (overhead === undefined) return;
       const fixed = (await classOf(request))?.overhead?.podFixed;
       if (fixed === undefined) {

@@ -127,6 +127,9 @@ async function answer(api: ResourceApi, attributes: Attributes) {
   };
 }
 
+/** Conditional authorization is behind a gate that is off: its options are dropped, and every answer is a plain one. */
+const unconditional = (spec: object): object => ({ ...spec, authorizationOptions: undefined });
+
 function subjectOf(spec: SubjectAccessReview['spec']): Identity {
   return {
     name: spec.user ?? '',
@@ -148,7 +151,11 @@ const subjectAccessReviews: VirtualResource = {
     const { spec } = body as SubjectAccessReview;
     validateReview(body as SubjectAccessReview);
     const identity = subjectOf(spec);
-    return { ...body, status: await answer(api, attributesOf(identity, spec ?? {}, 'SubjectAccessReview')) };
+    return {
+      ...body,
+      spec: unconditional(spec),
+      status: await answer(api, attributesOf(identity, spec ?? {}, 'SubjectAccessReview')),
+    };
   },
 };
 
@@ -165,7 +172,11 @@ const localSubjectAccessReviews: VirtualResource = {
     body.metadata = { namespace, ...body.metadata };
     validateReview(body as SubjectAccessReview, namespace);
     const identity = subjectOf(spec);
-    return { ...body, status: await answer(api, attributesOf(identity, spec ?? {}, 'LocalSubjectAccessReview')) };
+    return {
+      ...body,
+      spec: unconditional(spec),
+      status: await answer(api, attributesOf(identity, spec ?? {}, 'LocalSubjectAccessReview')),
+    };
   },
 };
 
@@ -180,7 +191,11 @@ const selfSubjectAccessReviews: VirtualResource = {
   async create({ api, body, write }) {
     const { spec } = body as SelfSubjectAccessReview;
     validateReview(body as SubjectAccessReview);
-    return { ...body, status: await answer(api, attributesOf(write.identity, spec ?? {}, 'SelfSubjectAccessReview')) };
+    return {
+      ...body,
+      spec: unconditional(spec),
+      status: await answer(api, attributesOf(write.identity, spec ?? {}, 'SelfSubjectAccessReview')),
+    };
   },
 };
 

@@ -345,8 +345,8 @@ t.test('custom resources', async (t) => {
       [http.post(`${one}/status`, {}), 405, 'create is not supported on resources of kind "widgets.example.com"'],
       [http.put(widgets, {}), 400, 'name must be provided'],
       [http.get(`${one}/other`), 404, 'widgets.example.com "plain" not found'],
-      [http.get('/apis/example.com/v1/others'), 404, '404 page not found\n'],
-      [http.get('/apis/example.com/v1/widgets/plain'), 404, '404 page not found\n'],
+      [http.get('/apis/example.com/v1/others'), 404, '404 page not found'],
+      [http.get('/apis/example.com/v1/widgets/plain'), 404, '404 page not found'],
       [http.get(widgets, as('PartialObjectMetadata')), 406, /the requested object is a list \(\*unstructured/],
       [http.get('/api/v1/pods', as('PartialObjectMetadata')), 406, /a list \(\*core.PodList\)$/],
       [http.get(`${widgets}?includeObject=Most`, as('Table')), 400, /^Unable to convert to Table as requested/],
@@ -496,6 +496,16 @@ t.test('custom resources', async (t) => {
     });
     t.match(condition(body, 'Established'), { status: 'False', reason: 'NotAccepted' });
     t.equal((await http.get('/apis/example.com/v1/things')).code, 404);
+  });
+
+  await t.test('a definition is established once it gives up the name that is taken', async (t) => {
+    const gizmos = definition('gizmos', 'Gizmo', [v1]);
+    const names = { ...gizmos.spec.names, shortNames: ['widget'] };
+    await http.create(crds, { ...gizmos, spec: { ...gizmos.spec, names } });
+    await untilCrd(http, 'gizmos.example.com', (crd) => condition(crd, 'NamesAccepted')?.status === 'False');
+    await http.merge(`${crds}/gizmos.example.com`, { spec: { names: { shortNames: null } } });
+    await untilCrd(http, 'gizmos.example.com', (crd) => condition(crd, 'Established')?.status === 'True');
+    t.equal((await http.delete(`${crds}/gizmos.example.com`)).code, 200);
   });
 
   await t.test('a definition takes its objects with it', async (t) => {

@@ -2,7 +2,7 @@ import { DecodeError, decodeObject } from '../../apimachinery/codec/decode.ts';
 import { typeOfBody } from '../codec/decode-body.ts';
 import { isTrue } from '../filters/request-info.ts';
 import { deleteProblems } from '../registry/deletion.ts';
-import type { DeleteRequest } from '../registry/deletion-plan.ts';
+import { type DeleteRequest, unsafeOption, unsafeOptionProblem } from '../registry/deletion-plan.ts';
 import { badRequest, invalid } from '../status-errors.ts';
 import { readOptionalBody } from './body.ts';
 import type { Exchange } from './exchange.ts';
@@ -18,11 +18,15 @@ type Options = DeleteRequest & { readonly dryRun?: readonly string[] };
 export async function readDeleteOptions(
   exchange: Exchange,
   query: URLSearchParams,
+  isCollection = false,
 ): Promise<{ readonly options: DeleteRequest; readonly dryRun: boolean }> {
   const sent = await readOptionalBody(exchange, body, badRequest);
   const options = sent === undefined ? fromQuery(query) : fromBody(sent.value ?? {});
   const { dryRun = [] } = options;
   const problems = [...deleteProblems(options), ...dryRunProblems(dryRun)];
+  if (isCollection && options[unsafeOption] === true && problems.length === 0) {
+    problems.push(unsafeOptionProblem('is not allowed with DELETECOLLECTION, try again after removing the option'));
+  }
   if (problems.length > 0) throw invalid({ group: 'meta.k8s.io', kind: body.kind }, '', problems);
   return { options, dryRun: dryRun.length > 0 };
 }
@@ -50,6 +54,7 @@ function fromQuery(query: URLSearchParams): Options {
     ...(grace === undefined ? {} : { gracePeriodSeconds: grace }),
     ...(policy === null ? {} : { propagationPolicy: policy }),
     ...(orphan === null ? {} : { orphanDependents: isTrue(orphan) }),
+    ...(isTrue(query.get(unsafeOption)) && { [unsafeOption]: true }),
     dryRun: query.getAll('dryRun').filter((value) => value !== ''),
   };
 }

@@ -8,7 +8,7 @@ import type { PathContext, PathHandler } from '../filters/handler-chain.ts';
 import { isTrue } from '../filters/request-info.ts';
 import { dumps } from '../flowcontrol/dumps.ts';
 import type { PriorityAndFairness } from '../flowcontrol/priority-and-fairness.ts';
-import { methodNotAllowed, noSuchResource } from '../status-errors.ts';
+import { methodNotAllowed, noSuchPath, noSuchResource } from '../status-errors.ts';
 import type { Exchange } from './exchange.ts';
 import type { HealthChecks } from './health.ts';
 import { checkRoute, negotiate, parseAccept, routeTypes } from './negotiate.ts';
@@ -88,8 +88,7 @@ export function createPathHandler(services: PathServices): PathHandler {
       // The server knows the versions of its own groups. Any other path is not found.
       const [, root, group = ''] = path.split('/');
       if (root === 'api' || (root === 'apis' && group !== '' && builtInGroups.has(group))) throw noSuchResource();
-      sendText(exchange, 404, '404 page not found\n');
-      return true;
+      throw noSuchPath();
     }
     if (exchange.method !== 'GET' && exchange.method !== 'HEAD') throw methodNotAllowed();
     await handler(context);

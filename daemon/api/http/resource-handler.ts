@@ -13,14 +13,22 @@ import { observeDeprecated } from '../filters/request-metrics.ts';
 import { emptyListAdvice } from '../k3s-advice.ts';
 import { asksForNetworkView, serveViewList, serveViewWatch } from '../network-view/view-responses.ts';
 import { trackUnstored } from '../patch/managed-fields.ts';
-import type { DeleteRequest } from '../registry/deletion-plan.ts';
+import { type DeleteRequest, unsafeOption } from '../registry/deletion-plan.ts';
 import type { ListPage } from '../registry/reads.ts';
 import type { StoredObject } from '../registry/stored-object.ts';
 import { putVerbatim } from '../registry/verbatim.ts';
 import type { WriteRequest } from '../registry/write-request.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
-import { badRequest, methodNotAllowed, methodNotSupported, noSuchResource, notFound } from '../status-errors.ts';
+import {
+  badRequest,
+  forbidden,
+  methodNotAllowed,
+  methodNotSupported,
+  noSuchPath,
+  noSuchResource,
+  notFound,
+} from '../status-errors.ts';
 import { scaleTable } from '../subresources/scale.ts';
 import { scaleKind } from '../subresources/scale-view.ts';
 import { toTable } from '../table/table.ts';
@@ -36,7 +44,7 @@ import { includeObjectParameter, managerOf, writeParameters } from './options.ts
 import { patchTypeOf, readPatch } from './patch-body.ts';
 import { representationFor } from './representation.ts';
 import { checkMethod, isBeyondItsNamespace, isInScope, namespaceOf } from './resource-paths.ts';
-import { commonHeaders, sendBytes, sendText, sendValue, wantsPretty } from './response.ts';
+import { commonHeaders, sendBytes, sendValue, wantsPretty } from './response.ts';
 import { serveWatch } from './watch-response.ts';
 
 /** Everything a handler knows of its request. */
@@ -83,11 +91,12 @@ export class ResourceHandler {
       const crds = registry.hub.cacheOf(registry.require('apiextensions.k8s.io', 'v1', 'customresourcedefinitions'));
       const unreadable = crds.unreadableAt(`${resource}.${group}`);
       if (unreadable !== undefined) throw unreadable.error();
-      // An unknown resource of a built-in group may be a virtual one. Any other path gets a plain-text answer.
-      return this.#ownGroups.has(group) ? this.#virtual(context) : sendText(context.exchange, 404, nothingHere);
+      // An unknown resource of a built-in group may be a virtual one.
+      if (this.#ownGroups.has(group)) return this.#virtual(context);
+      throw noSuchPath();
     }
     const isCustom = isCustomSchema(row.handle.definition);
-    if (isCustom && !isInScope(row, request, info.verb)) return sendText(context.exchange, 404, nothingHere);
+    if (isCustom && !isInScope(row, request, info.verb)) throw noSuchPath();
     if (row.deprecation !== undefined) warnOfDeprecation(context, row.deprecation);
     if (isBeyondItsNamespace(row.handle, request) || (request.legacyWatch && subresource !== ''))
       throw noSuchResource();
@@ -214,6 +223,7 @@ export class ResourceHandler {
     const { exchange, info, request } = context;
     const representation = representationFor(exchange, row);
     const { options, dryRun } = await readDeleteOptions(exchange, info.query);
+    if (options[unsafeOption] === true) await this.#authorizeUnsafeDeletion(context, row);
     warnOfOrphans(context, row, options);
     const write = this.#deletion(context, dryRun);
     const result = await this.#api.registry.deletion.delete(
@@ -236,12 +246,31 @@ export class ResourceHandler {
     });
   }
 
+  async #authorizeUnsafeDeletion(
+    { exchange, identity, request }: HandlerContext,
+    row: ResourceDescriptor,
+  ): Promise<void> {
+    notesOn(exchange).annotate('apiserver.k8s.io/unsafe-delete-ignore-read-error', '');
+    const { authorizer } = this.#api;
+    const { group, version, resource } = row.handle;
+    const { name } = request;
+    const verb = 'unsafe-delete-ignore-read-errors';
+    const attributes = {
+      identity,
+      verb,
+      resource: { group, version, resource, subresource: '', namespace: namespaceOf(row, request), name },
+    };
+    await authorizer.prepare(attributes);
+    const { allowed, reason } = authorizer.authorize(attributes);
+    if (!allowed) throw forbidden(row.handle, name, `not permitted to do "${verb}", reason: ${reason}`);
+  }
+
   async #deleteCollection(context: HandlerContext, row: ResourceDescriptor): Promise<void> {
     const { exchange, info, request } = context;
     const representation = representationFor(exchange, row);
     checkListOptions(info.query, false);
     const query = { ...listParameters(info.query), selection: selectionFrom(row, request, info.query) };
-    const { options, dryRun } = await readDeleteOptions(exchange, info.query);
+    const { options, dryRun } = await readDeleteOptions(exchange, info.query, true);
     // The answer is the list, also in a dry run.
     const onlyPresent = await isKeptFromPast(this.#api.authorizer, context.identity, 'list', row);
     warnOfOrphans(context, row, options);
@@ -411,8 +440,6 @@ export class ResourceHandler {
     });
   }
 }
-
-const nothingHere = '404 page not found\n';
 
 function warnOfDeprecation({ exchange, request, warnings }: HandlerContext, text: string): void {
   observeDeprecated(request);

@@ -1,14 +1,24 @@
 import { copyJson } from '../../apimachinery/json-value.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { formatTime, parseTime } from '../../apimachinery/time.ts';
-import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
+import type { FieldError, ResourceDescriptor } from '../resources/resource-descriptor.ts';
 
 export interface DeleteRequest {
   readonly gracePeriodSeconds?: number;
   readonly propagationPolicy?: string;
   readonly orphanDependents?: boolean;
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
+  /** Deletes only an object that cannot be read, and asks no admission. It needs a verb of its own. */
+  readonly ignoreStoreReadErrorWithClusterBreakingPotential?: boolean;
 }
+
+export const unsafeOption = 'ignoreStoreReadErrorWithClusterBreakingPotential';
+
+export const unsafeOptionProblem = (why: string, field: string = unsafeOption): FieldError => ({
+  type: 'FieldValueInvalid',
+  field,
+  detail: `Invalid value: true: ${why}`,
+});
 
 const orphanFinalizer = 'orphan';
 const foregroundFinalizer = 'foregroundDeletion';

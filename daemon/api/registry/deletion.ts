@@ -5,7 +5,7 @@ import type { FieldError, ResourceDescriptor } from '../resources/resource-descr
 import { conflict, invalid, modified, notFound, successStatus } from '../status-errors.ts';
 import { UnreadableObject } from '../watchcache/unreadable-object.ts';
 import type { Contender, Contention } from './contention.ts';
-import { type DeleteRequest, isOver, planDeletion } from './deletion-plan.ts';
+import { type DeleteRequest, isOver, planDeletion, unsafeOption, unsafeOptionProblem } from './deletion-plan.ts';
 import type { ObjectStore } from './object-store.ts';
 import { cacheKey, type StoredObject, viewOf } from './stored-object.ts';
 import type { WriteParts } from './write-parts.ts';
@@ -59,6 +59,10 @@ export class Deletion {
       (await contender.turn()) ? this.#objects.current(row, key) : newer;
     let current = (isCacheFresh ? this.#objects.cached(row, key) : undefined) ?? (await this.#objects.find(row, key));
     if (current instanceof UnreadableObject) return this.#deleteUnreadable(row, current, options, write);
+    if (current !== undefined && options[unsafeOption] === true) {
+      throw conflict(row.handle, name, 'unsafe deletion is not allowed because the object is decodable from storage');
+    }
+
     /** The object as this request marked it for deletion. If another writer then removes it, this request has succeeded too. */
     let marked: StoredObject | undefined;
     for (;;) {
@@ -130,17 +134,21 @@ export class Deletion {
     const { identity, dryRun, warn, notes } = write;
     const target = { row, namespace, name, subresource: '', old: stored.object };
     const admission = { ...target, operation: 'DELETE' as const, identity, dryRun, warn, notes, options };
-    await this.#admission.admit(admission);
-    await this.#admission.validate(admission);
-    const result = dryRun ? undefined : await this.#objects.remove(stored, write);
-    if (result !== undefined && 'newer' in result) throw modified(row.handle, name);
-    return { status: successStatus(row.handle, name, undefined) };
+    if (options[unsafeOption] !== true) {
+      await this.#admission.admit(admission);
+      await this.#admission.validate(admission);
+    }
+
+    const result = dryRun ? { revision: stored.revision } : await this.#objects.remove(stored, write);
+    if ('newer' in result) throw modified(row.handle, name);
+    return { status: successStatus(row.handle, name, undefined, result.revision) };
   }
 
   #gone(row: ResourceDescriptor, object: StoredObject, revision?: number, decoded?: KubernetesObject): Deleted {
     if (row.returnsDeleted)
       return { object: revision === undefined ? object : object.withRevision(revision), gone: true };
-    return { status: successStatus(row.handle, object.name, (decoded ?? object.peek()).metadata?.uid) };
+    const uid = (decoded ?? object.peek()).metadata?.uid;
+    return { status: successStatus(row.handle, object.name, uid, revision ?? object.revision) };
   }
 }
 
@@ -162,6 +170,11 @@ export function deleteProblems(options: DeleteRequest): FieldError[] {
       field,
       detail: `Unsupported value: ${JSON.stringify(policy)}: supported values: "Foreground", "Background", "Orphan", "nil"`,
     });
+  }
+  if (options[unsafeOption] === true) {
+    for (const other of ['propagationPolicy', 'orphanDependents', 'gracePeriodSeconds', 'preconditions'] as const) {
+      if (options[other] !== undefined) problems.push(unsafeOptionProblem(`cannot be set together with .${other}`));
+    }
   }
   return problems;
 }

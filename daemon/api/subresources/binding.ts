@@ -6,7 +6,7 @@ import { withManagedFields } from '../patch/managers.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate, VirtualResource } from '../resource-api.ts';
-import { badRequest, conflict, invalid } from '../status-errors.ts';
+import { badRequest, conflict, createdStatus, invalid } from '../status-errors.ts';
 import { type Errors, invalidAll, notSupported, required } from '../validation/field-error.ts';
 import { validateAnnotations, validateLabels } from '../validation/object-meta.ts';
 
@@ -30,7 +30,7 @@ async function bind({ api, row, namespace, name, body, write }: SubresourceCreat
   const errors = bindingErrors(binding);
   if (errors.length > 0) throw invalid(bindingKind, name, errors);
   const nodeName = binding.target.name ?? '';
-  await api.registry.writes.update(
+  const bound = await api.registry.writes.update(
     { row, namespace, name, subresource: 'binding' },
     (current) => {
       // The update puts the managed fields back.
@@ -69,7 +69,7 @@ async function bind({ api, row, namespace, name, body, write }: SubresourceCreat
     },
     { ...write, isUntracked: true },
   );
-  return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 };
+  return createdStatus(String(bound.revision));
 }
 
 export const podBinding: CreatedSubresource = { kind: bindingKind, create: bind };

@@ -5,10 +5,11 @@ import { labelSelectorMatcher } from '../../apimachinery/label-selector.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Eviction, PodDisruptionBudget } from '../../apimachinery/types/policy-v1.ts';
+import { unsafeOption, unsafeOptionProblem } from '../registry/deletion-plan.ts';
 import { cacheKey } from '../registry/stored-object.ts';
 import { checkPrecondition } from '../registry/writes.ts';
 import type { CreatedSubresource, SubresourceCreate } from '../resource-api.ts';
-import { badRequest, forbidden, unexplained } from '../status-errors.ts';
+import { badRequest, createdStatus, forbidden, invalid, unexplained } from '../status-errors.ts';
 import { type QuorumCheck, refusalByNode } from './eviction-obstacles.ts';
 
 const evictionKind = {
@@ -31,6 +32,14 @@ function budgetExceeded(message: string, retryAfterSeconds?: number): Error {
   });
 }
 
+/** The cause lets a client tell this 403 from a lack of rights. */
+function budgetBroken(name: string, why: string, cause = why): Error {
+  const error = forbidden({ group: 'policy', resource: 'poddisruptionbudget' }, name, why);
+  const message = `The disruption budget ${name} does not allow evicting pods currently: ${cause}`;
+  error.status.details!.causes = [{ reason: 'DisruptionBudget', message }];
+  return error;
+}
+
 /** Takes one disruption from the pod's budget, if it has one, then deletes it. */
 async function evict(request: SubresourceCreate, whyQuorumNeeds: QuorumCheck | undefined): Promise<object> {
   const { api, row, namespace, name, body, write } = request;
@@ -39,6 +48,10 @@ async function evict(request: SubresourceCreate, whyQuorumNeeds: QuorumCheck | u
     throw badRequest('name in URL does not match name in Eviction object');
   }
   const options = eviction.deleteOptions ?? {};
+  if (options[unsafeOption] === true) {
+    const why = 'can not be set for pod eviction, try after removing the option';
+    throw invalid(evictionKind, name, [unsafeOptionProblem(why, `deleteOptions.${unsafeOption}`)]);
+  }
   const dryRun = write.dryRun || (options.dryRun ?? []).includes('All');
   const pod = (await api.registry.reads.get(row, namespace, name)).object as Pod;
   const phase = pod.status?.phase;
@@ -53,7 +66,7 @@ async function evict(request: SubresourceCreate, whyQuorumNeeds: QuorumCheck | u
     const marked = await markEvicted(request, preconditions);
     if (preconditions.resourceVersion !== undefined) preconditions.resourceVersion = marked;
   }
-  await api.registry.deletion.delete(
+  const deleted = await api.registry.deletion.delete(
     row,
     namespace,
     name,
@@ -64,7 +77,9 @@ async function evict(request: SubresourceCreate, whyQuorumNeeds: QuorumCheck | u
     },
     { ...write, dryRun },
   );
-  return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 };
+  return createdStatus(
+    'object' in deleted ? String(deleted.object.revision) : deleted.status.metadata?.resourceVersion,
+  );
 }
 
 /** Jobs and whoever watches can tell an eviction from a failure by this condition. Answers the pod's new version. */
@@ -129,10 +144,13 @@ async function takeDisruption({ api, namespace, write }: SubresourceCreate, pod:
         );
       }
       const allowed = now.disruptionsAllowed ?? 0;
-      const refuse = (message: string) => forbidden(budgets.handle, budget.name, message);
-      if (allowed < 0) throw refuse('pdb disruptions allowed is negative');
+      if (allowed < 0) throw budgetBroken(budget.name, 'pdb disruptions allowed is negative');
       if (Object.keys(now.disruptedPods ?? {}).length > mostDisruptedPods) {
-        throw refuse('DisruptedPods map too big - too many evictions not confirmed by PDB controller');
+        throw budgetBroken(
+          budget.name,
+          'DisruptedPods map too big - too many evictions not confirmed by PDB controller',
+          'too many pending evictions not confirmed by PDB controller',
+        );
       }
       const failed = findCondition(now.conditions, 'DisruptionAllowed');
       if (allowed === 0 && failed?.status === 'False' && failed.reason === 'SyncFailed') {

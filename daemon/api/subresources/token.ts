@@ -53,6 +53,12 @@ async function issue(
     throw conflict({ group: authentication.group, resource: 'TokenRequest' }, name, why);
   }
   const seconds = request.spec?.expirationSeconds ?? defaultSeconds;
+  const { attestations = {} } = request.spec ?? {};
+  if (Object.keys(attestations).length > 0) {
+    // Only a token that is bound to a webhook has them, which is behind a gate that is off.
+    const detail = `Invalid value: ${JSON.stringify(attestations)}: attestations may only be specified with a webhook bound object reference`;
+    throw invalid(requestKind, '', [{ type: 'FieldValueInvalid', field: 'spec.attestations', detail }]);
+  }
   const wrongExpiry = (why: string) =>
     invalid({ group: authentication.group, kind: 'TokenRequest' }, '', [
       { type: 'FieldValueInvalid', field: 'spec.expirationSeconds', detail: `Invalid value: ${seconds}: ${why}` },
@@ -102,7 +108,7 @@ async function issue(
         throw forbidden(row.handle, name, 'node requested token bound to a pod scheduled on a different node');
       }
       if (requester !== undefined) {
-        const strange = strangeAudience(api, pod, request.spec?.audiences ?? [], (audience) =>
+        const strange = strangeAudience(api, write.identity.name, pod, request.spec?.audiences ?? [], (audience) =>
           api.authorizer.authorize({
             identity: write.identity,
             verb: 'request-serviceaccounts-token-audience',
@@ -150,6 +156,7 @@ async function issue(
  */
 function strangeAudience(
   { registry }: ResourceApi,
+  user: string,
   pod: Pod,
   audiences: readonly string[],
   mayAsk: (audience: string) => { readonly allowed: boolean },
@@ -169,7 +176,7 @@ function strangeAudience(
     });
   };
   if (isNamed || isWanted() || (audience !== '' && mayAsk(audience).allowed)) return undefined;
-  return `audience ${JSON.stringify(audience)} not found in pod spec volume`;
+  return `${user} is not authorized to request tokens for audience ${JSON.stringify(audience)}`;
 }
 
 /** The CSI drivers of a pod's volumes: those it names itself, and those of the volumes that its claims are bound to. */

@@ -3,6 +3,7 @@ import type { KubernetesObject, Resource } from '../../apimachinery/resource.ts'
 import { formatIp, parseIp } from '../../lib/ip.ts';
 import { ipErrors } from './addresses.ts';
 import * as policies from './admissionregistration/admission-policies.ts';
+import { withReservedNames } from './admissionregistration/reserved.ts';
 import * as webhooks from './admissionregistration/webhooks.ts';
 import {
   validateCrdStatus,
@@ -125,15 +126,15 @@ const rules: Readonly<Record<string, KindRules>> = {
     validateUpdate: service.validateServiceUpdate,
     validateStatusUpdate: service.validateServiceStatus,
   },
-  'admissionregistration.k8s.io/mutatingwebhookconfigurations': { validate: webhooks.validateWebhooks },
-  'admissionregistration.k8s.io/mutatingadmissionpolicies': { validate: policies.validateMutatingPolicy },
-  'admissionregistration.k8s.io/mutatingadmissionpolicybindings': { validate: policies.validateMutatingBinding },
+  'admissionregistration.k8s.io/mutatingwebhookconfigurations': withReservedNames(webhooks.validateWebhooks),
+  'admissionregistration.k8s.io/mutatingadmissionpolicies': withReservedNames(policies.validateMutatingPolicy),
+  'admissionregistration.k8s.io/mutatingadmissionpolicybindings': withReservedNames(policies.validateMutatingBinding),
   'admissionregistration.k8s.io/validatingadmissionpolicies': {
-    validate: policies.validateAdmissionPolicy,
+    ...withReservedNames(policies.validateAdmissionPolicy),
     validateStatusUpdate: policies.validatePolicyStatus,
   },
-  'admissionregistration.k8s.io/validatingadmissionpolicybindings': { validate: policies.validatePolicyBinding },
-  'admissionregistration.k8s.io/validatingwebhookconfigurations': { validate: webhooks.validateWebhooks },
+  'admissionregistration.k8s.io/validatingadmissionpolicybindings': withReservedNames(policies.validatePolicyBinding),
+  'admissionregistration.k8s.io/validatingwebhookconfigurations': withReservedNames(webhooks.validateWebhooks),
   'apiextensions.k8s.io/customresourcedefinitions': {
     validate: validateCustomResourceDefinition,
     validateUpdate: validateCustomResourceDefinitionUpdate,

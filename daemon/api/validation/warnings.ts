@@ -20,6 +20,7 @@ import type { StorageClass } from '../../apimachinery/types/storage-v1.ts';
 import { fastFailoverAnnotation } from '../../node-loss/rules/fast-failover-annotation.ts';
 import type { ResourceDescriptor } from '../resources/resource-descriptor.ts';
 import { warnOfAddress, warnOfRange } from './address-warnings.ts';
+import { warnOfReservedName, warnOfWebhooks } from './admissionregistration/reserved.ts';
 import { keyPairProblem } from './core/key-pair-warnings.ts';
 import { warnOfLabel, warnOfLabels, warnOfTerm } from './core/node-label-warnings.ts';
 import { podWarnings, templateWarnings, warnOfPodName } from './core/pod-warnings.ts';
@@ -198,6 +199,12 @@ const byResource: Readonly<Record<string, Warn>> = {
         'deprecated in v1.32+; prefer separate namespaces to isolate access to mounted secrets',
     }),
   '/services': ofService,
+  'admissionregistration.k8s.io/mutatingadmissionpolicies': warnOfReservedName,
+  'admissionregistration.k8s.io/mutatingadmissionpolicybindings': warnOfReservedName,
+  'admissionregistration.k8s.io/mutatingwebhookconfigurations': warnOfWebhooks,
+  'admissionregistration.k8s.io/validatingadmissionpolicies': warnOfReservedName,
+  'admissionregistration.k8s.io/validatingadmissionpolicybindings': warnOfReservedName,
+  'admissionregistration.k8s.io/validatingwebhookconfigurations': warnOfWebhooks,
   'apps/daemonsets': ofWorkload(ofTemplate, false),
   'apps/deployments': ofWorkload(ofTemplate),
   'apps/replicasets': ofWorkload(ofTemplate),

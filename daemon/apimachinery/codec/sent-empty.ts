@@ -7,7 +7,6 @@ export const toldFromNone: ReadonlySet<string> = new Set([
   'ObjectMeta.finalizers',
   'ObjectMeta.ownerReferences',
   'PodSecurityContext.supplementalGroups',
-  'PodSpec.overhead',
   'ResourceRequirements.claims',
   'ResourceRequirements.limits',
   'ResourceRequirements.requests',

@@ -18,6 +18,7 @@ import type { AdmissionVariables } from './variables.ts';
 
 const group = 'admissionregistration.k8s.io';
 const failureAnnotation = 'validation.policy.admission.k8s.io/validation_failure';
+const mostAudited = 50;
 
 const codes: Readonly<Record<string, number>> = {
   Unauthorized: 401,
@@ -82,7 +83,7 @@ export class ValidatingPolicies {
         refusal ??= this.#act(policy, binding, failure, request);
       }
     }
-    if (audited.length > 0) request.notes?.annotate(failureAnnotation, JSON.stringify(audited));
+    if (audited.length > 0) request.notes?.annotate(failureAnnotation, JSON.stringify(audited.slice(0, mostAudited)));
     if (refusal !== undefined) throw refusal;
   }
 

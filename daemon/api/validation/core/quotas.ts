@@ -197,15 +197,19 @@ function validateScopeSelector(spec: ResourceQuotaSpec, errors: Errors): void {
   }
 }
 
-function validateQuotas(amounts: ResourceQuotaSpec['hard'], field: string, errors: Errors): void {
+type Amounts = ResourceQuotaSpec['hard'];
+
+/** An amount that is `stored` already is not checked again, so that the quota stays writable and its status current. */
+function validateQuotas(amounts: Amounts, field: string, errors: Errors, ...stored: Amounts[]): void {
   for (const [name, text] of Object.entries(amounts ?? {})) {
     validateQuotaName(name, `${field}[${name}]`, errors);
+    if (stored.some((old) => own(old, name) === text)) continue;
     validateQuantityOf(name, text, `${field}[${name}]`, errors);
   }
 }
 
-export function validateResourceQuota({ spec }: ResourceQuota, errors: Errors): void {
-  validateQuotas(spec.hard, 'spec.hard', errors);
+export function validateResourceQuota({ spec }: ResourceQuota, errors: Errors, old?: ResourceQuota): void {
+  validateQuotas(spec.hard, 'spec.hard', errors, old?.spec.hard);
   const { scopes: given = [] } = spec;
   for (const scope of given)
     if (!Object.hasOwn(scopes, scope)) invalid(errors, 'spec.scopes', given, 'unsupported scope');
@@ -213,13 +217,13 @@ export function validateResourceQuota({ spec }: ResourceQuota, errors: Errors): 
   validateScopeSelector(spec, errors);
 }
 
-export function validateResourceQuotaStatus({ status }: ResourceQuota, _old: ResourceQuota, errors: Errors): void {
-  validateQuotas(status?.hard, 'status.hard', errors);
-  validateQuotas(status?.used, 'status.used', errors);
+export function validateResourceQuotaStatus({ status }: ResourceQuota, old: ResourceQuota, errors: Errors): void {
+  validateQuotas(status?.hard, 'status.hard', errors, old.status?.hard, old.spec.hard);
+  validateQuotas(status?.used, 'status.used', errors, old.status?.used);
 }
 
 export function validateResourceQuotaUpdate(quota: ResourceQuota, old: ResourceQuota, errors: Errors): void {
-  validateResourceQuota(quota, errors);
+  validateResourceQuota(quota, errors, old);
   const text = ({ spec }: ResourceQuota) => JSON.stringify([...new Set(spec.scopes)].sort());
   if (text(quota) !== text(old)) invalid(errors, 'spec.scopes', quota.spec.scopes, immutableMessage);
 }
