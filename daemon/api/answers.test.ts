@@ -1,7 +1,9 @@
+import { connect } from 'node:http2';
+import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { serveApi } from './testing/serve-api.ts';
 
-const { server, http, connect } = await serveApi(t);
+const { server, http } = await serveApi(t);
 const inDefault = '/api/v1/namespaces/default';
 await http.post(`${inDefault}/serviceaccounts`, { metadata: { name: 'default' } });
 const containers = [{ name: 'a', image: 'a' }];
@@ -63,10 +65,14 @@ t.test('an impersonated user with hundreds of groups keeps all of them', async (
   const groups = Array.from({ length: 800 }, (_, index) => `group-${index}`);
   const headers = { 'impersonate-group': groups, 'impersonate-user': 'u' };
   const path = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
-  for (const http2 of [false, true]) {
-    const { body } = await connect(server.admin, { http2 }).send('POST', path, {}, headers);
-    t.same(body.status.userInfo.groups, [...groups, 'system:authenticated']);
-  }
+  const wanted = [...groups, 'system:authenticated'];
+  t.same((await http.send('POST', path, {}, headers)).body.status.userInfo.groups, wanted);
+
+  // Over HTTP/2, undici would join the groups into one value.
+  const session = connect(server.api.url, { ca: server.ca, ...server.admin });
+  t.teardown(() => session.destroy());
+  const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/json', ...headers });
+  t.same(JSON.parse(await text(stream.end('{}'))).status.userInfo.groups, wanted);
 });
 
 const webhooks = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { serveApi } from './testing/serve-api.ts';
+import { crds, untilCrd } from './testing/set-up.ts';
 
 const { http } = await serveApi(t);
 
@@ -57,6 +58,18 @@ t.test('a list has the objects of its shard, and says which that is', async (t) 
 
   await http.delete(`${path}?${by(lower)}`);
   t.same(namesOf((await http.get(path)).body.items), high, 'deleting a collection keeps the other shard');
+});
+
+t.test('custom resources are sharded too, also in a version that is not stored', async (t) => {
+  const schema = { openAPIV3Schema: { type: 'object' } };
+  const versions = ['v1', 'v2'].map((name) => ({ name, served: true, storage: name === 'v1', schema }));
+  const spec = { group: 'example.com', scope: 'Cluster', names: { plural: 'things', kind: 'Thing' }, versions };
+  await http.create(crds, { metadata: { name: 'things.example.com' }, spec });
+  await untilCrd(http, 'things.example.com');
+  const [low] = await fill('/apis/example.com/v1/things', { apiVersion: 'example.com/v1', kind: 'Thing' });
+
+  const { body } = await http.get(`/apis/example.com/v2/things?${by(lower)}`);
+  t.same([namesOf(body.items), body.metadata.shardInfo], [low, { selector: lower }]);
 });
 
 t.test('a range of namespaces includes its start and not its end', async (t) => {
