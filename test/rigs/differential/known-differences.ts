@@ -79,6 +79,16 @@ const newer: readonly KnownDifference[] = [
   },
   { why: 'integers of custom resources have a size', line: /Checked value must be of type integer/ },
   { why: 'impersonation without a user is a bad request', line: /without impersonating/ },
+  {
+    why: 'the version in the Status of a deletion, a binding or an eviction',
+    title: /DELETE|binding|eviction/,
+    line: /^\.metadata\.resourceVersion is "<any>", not undefined$/,
+  },
+  { why: 'a Status for an unknown path', line: /^extra cause 404 404 page not found$/ },
+  { why: 'a get with a bad version is invalid', line: /cause (500 )?resourceVersion: Invalid value: "a"/ },
+  { why: 'words for minimums', line: /^extra cause \S+ Too (short|few):|in body should (be|have) at least/ },
+  { why: 'an empty overhead is admitted', line: /missing cause 403 .*Pod Overhead set without/ },
+  { why: 'a range of a negative size fails', line: /lists\.range: size must be non-negative/ },
 ];
 
 /** Balsa is meant to differ. */
