@@ -31,7 +31,7 @@ const otherNames: Readonly<Record<string, RegExp>> = {
     /^balsa\.io\/(gateway|pool)$|^traefik\.io\/ingress-controller$|^kubernetes\.io\/job-controller$/,
   'application protocols': /^kubernetes\.io\/(h2c|wss?)$/,
   'audit annotations, token extras and bookmarks':
-    /^(authentication\.kubernetes\.io|k8s\.io|(call|failed-open\.plugins)\.balsa\.io)\/|admission\.k8s\.io\//,
+    /^(authentication\.kubernetes\.io|(apiserver\.)?k8s\.io|(call|failed-open\.plugins)\.balsa\.io)\/|admission\.k8s\.io\//,
   "the runtime's and drivers' own": /^(io\.)?containerd\.|^org\.opencontainers\.|^csi\.storage\.k8s\.io\//,
   'a kubeconfig extension and a match condition': /^balsa\.io\/(control|import)$/,
   'labels of metrics': /^(key|label)$/,

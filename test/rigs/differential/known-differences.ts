@@ -82,7 +82,7 @@ const newer: readonly KnownDifference[] = [
   {
     why: 'the version in the Status of a deletion, a binding or an eviction',
     title: /DELETE|binding|eviction/,
-    line: /^\.metadata\.resourceVersion is "<any>", not undefined$/,
+    line: /^(\S+responseObject)?\.metadata\.resourceVersion is "<any>", not undefined$/,
   },
   { why: 'a Status for an unknown path', line: /^extra cause 404 404 page not found$/ },
   { why: 'a get with a bad version is invalid', line: /cause (500 )?resourceVersion: Invalid value: "a"/ },
