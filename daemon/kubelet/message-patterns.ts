@@ -9,6 +9,8 @@ export const messagePatterns = {
     shortName: /no unqualified-search registries|short name mode is enforcing/,
     diskFull: /no space left/,
     endsWithFullDisk: /no space left on device(: unknown|\))?\s*$/,
+    /** containerd 2.3.9 and later refuse a redirect to plain HTTP, or to another class of address. It may follow `dial tcp`. */
+    blockedRedirect: /callscreen: blocked /,
     plainHttp: /HTTP response to HTTPS client/,
     untrusted: /x509: /,
     otherPlatform: /no match for platform|no matching manifest|no image found in/,

@@ -66,3 +66,16 @@ t.test('the names of an image and of its files choose no advice', async (t) => {
   t.equal(reasonFor(`${unpacking} /a: no space left on device: unknown`), 'ImageDiskFull');
   t.equal(reasonFor('failed to pull "docker.io/library/toomanyrequests:1": dial tcp'), 'RegistryUnreachable');
 });
+
+t.test('a redirect that containerd blocks is no outage of the registry', async (t) => {
+  for (const refusal of [
+    'dial tcp 10.0.0.1:80: callscreen: blocked 10.0.0.1 port 80 (private): class not permitted',
+    'callscreen: blocked http://s3.test/x: scheme not permitted',
+  ]) {
+    const error = `failed to do request: destination policy: Head "http://s3.test/x": ${refusal}`;
+    t.match(pullHint({ image: 'r.test/app:1', error, triedLogin: false, runtimeName: 'containerd' }), {
+      reason: 'RegistryNotTrusted',
+      remedy: /enforce_local_pull_destination_policy/,
+    });
+  }
+});

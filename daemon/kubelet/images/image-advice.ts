@@ -78,6 +78,12 @@ function pullHints({
       "the node's disk is full",
       "free space on the file system that has the node's images",
     ],
+    [
+      messagePatterns.pull.blockedRedirect,
+      'RegistryNotTrusted',
+      `containerd refuses to follow ${registry} to plain HTTP, or to an address outside the registry's kind of network`,
+      "correct the URLs that the registry gives for its login and its storage; or, if you trust all registries of your pods, set enforce_local_pull_destination_policy = false in containerd's configuration on each node",
+    ],
     [messagePatterns.pull.plainHttp, 'RegistryNotTrusted', `the registry ${registry} speaks plain HTTP`, plainHttp],
     [
       messagePatterns.pull.untrusted,

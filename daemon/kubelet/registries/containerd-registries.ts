@@ -1,4 +1,4 @@
-// registries.yaml as containerd takes it: a hosts.toml for each registry, and before 2.4 the logins in its configuration.
+// registries.yaml as containerd takes it: a hosts.toml for each registry, and before 2.7 the logins in its configuration.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../../lib/replace-file.ts';

@@ -1,4 +1,4 @@
-// The kubelet's side of --private-registry. balsad's own containerd gets the whole file. From 2.4 on it gets the logins with each pull, as any other runtime does.
+// The kubelet's side of --private-registry. balsad's own containerd gets the whole file. From 2.7 on it gets the logins with each pull, as any other runtime does.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorMessage } from '../../lib/errors.ts';

@@ -4,6 +4,7 @@ import { parse, stringify } from 'smol-toml';
 import t from 'tap';
 
 import { renderContainerdConfig, takesLogins, withoutDeprecatedKeys } from './config.ts';
+import { mergeDropIns } from './drop-ins.ts';
 import { pullEnvironment } from './pull-environment.ts';
 import { installedRuntimeHandlers } from './runtime-handlers.ts';
 
@@ -86,6 +87,13 @@ t.test('containerd gets no deprecated keys from 2.1 on', async (t) => {
   }
 });
 
-t.test('containerd gets no logins from 2.4 on', async (t) => {
-  t.strictSame(['x 1.7.2', 'x v2.3.1', 'x v2.4.0'].map(takesLogins), [true, true, false]);
+t.test('containerd gets no logins from 2.7 on', async (t) => {
+  t.strictSame(['x 1.7.2', 'x v2.4.4', 'x v2.7.0'].map(takesLogins), [true, true, false]);
+});
+
+t.test("containerd imports none of the host's files, also with drop-ins", async (t) => {
+  const rendered = renderContainerdConfig({ ...settings, runtimeHandlers: [] });
+  t.strictSame(parse(rendered).imports, []);
+  const runc = '[plugins.cri.containerd.runtimes.runc]\nruntime_path = "/bin/sh"';
+  t.strictSame(parse(await mergeDropIns(rendered, { 'a.toml': runc })).imports, []);
 });

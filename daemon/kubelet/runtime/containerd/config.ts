@@ -96,6 +96,8 @@ export function renderContainerdConfig(config: ContainerdConfig): string {
   const runtimes = [{ name: 'runc', type: 'io.containerd.runc.v2' }, ...config.runtimeHandlers];
   return `# Written by balsad at every start. Put your own settings in config.toml.d/*.toml.
 version = 2
+# Otherwise containerd 2.3.9 and later load the host's /etc/containerd/conf.d over this file.
+imports = []
 # Otherwise containerd runs on without CRI when its settings are wrong.
 required_plugins = ["io.containerd.grpc.v1.cri"]
 root = ${text(config.root)}
@@ -149,8 +151,8 @@ ${config.snapshotter === 'overlayfs' ? '' : unpackSection(config.snapshotter)}`;
 const isBefore = (version: string, release: string): boolean =>
   isOlder(/ (v?\d+\.\d+)\./.exec(version)?.[1] ?? '', release);
 
-/** 2.4 drops them. Until then they are better than a login with each pull, which serves only one of several mirrors. */
-export const takesLogins = (version: string): boolean => isBefore(version, '2.4');
+/** 2.7 is to drop them. Until then they are better than a login with each pull, which serves only one of several mirrors. */
+export const takesLogins = (version: string): boolean => isBefore(version, '2.7');
 
 /** Replaces the keys that only containerd before 2.1 needs, and that 2.4 drops. */
 export function withoutDeprecatedKeys(config: string, version: string): string {

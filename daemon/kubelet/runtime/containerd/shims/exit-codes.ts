@@ -3,7 +3,8 @@
 // A shim keeps the exit code of a container that ends while containerd is down. But containerd 2.1 takes a task without
 // processes for a leak when it starts, deletes it, and reports the code 255 with the reason Unknown. A Job that has
 // succeeded would then run again. So balsad itself waits for each container at its shim until containerd has started, and
-// the kubelet reads the answers in place of that 255.
+// the kubelet reads the answers in place of that 255. containerd 2.4 records exits in the bundle, and a code that it
+// reports itself is never replaced.
 
 import { readFile, rm } from 'node:fs/promises';
 import { connect } from 'node:net';

@@ -1,5 +1,8 @@
-// Which pods may share a containerd shim. A shim holds one lock while it creates a container, and every other call waits
-// for that lock. So a pod gets a shim of its own if its start can be slow, or if it cannot afford to wait for another's.
+// Which pods may share a containerd shim.
+//
+// Before containerd 2.3.2, a shim holds one lock while it creates a container, and every other call waits for that lock.
+// So a pod gets a shim of its own if its start can be slow, or if it cannot afford to wait for another's. The rule is
+// the same with a newer containerd, because a shim that an older one has started runs on, and takes further pods.
 import { milliOf } from '../../../../apimachinery/quantity.ts';
 import type { Container, Pod, Volume } from '../../../../apimachinery/types/core-v1.ts';
 import { isCritical } from '../../../pods/critical-pod.ts';
