@@ -54,6 +54,16 @@ export function drbdProblem(facts: DrbdFacts): string | undefined {
 
 const textOf = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
 
+/**
+ * Reads the module's release from /proc/drbd, or from the output of modinfo. In its compatibility mode, DRBD 9 gives its
+ * version as 8.4.11, but has none of the internals of 8.4 on which the arbiter relies. It names its real release after
+ * `core:`, and in the module's description.
+ */
+export const releaseIn = (text: string): string | undefined =>
+  (/^version:.* core: (\S+)/.exec(text) ??
+    /^description:.* v(\d\S*)/m.exec(text) ??
+    /^version: +(\S+)/m.exec(text))?.[1];
+
 let installed: { readonly indexedAt: number | undefined; readonly version: string | undefined } | undefined;
 
 /** Runs modinfo again only after depmod has run, as it does for each package of modules. */
@@ -63,7 +73,7 @@ async function installedVersion(): Promise<string | undefined> {
   if (!isInstalled('modinfo')) return undefined;
   try {
     const options = { env: { PATH: programDirectories().join(':') }, timeoutMs: 5000 };
-    installed = { indexedAt, version: (await runProgram('modinfo', argv`-F version drbd`, options)).stdout.trim() };
+    installed = { indexedAt, version: releaseIn((await runProgram('modinfo', argv`drbd`, options)).stdout) };
   } catch (error) {
     // A run that gave no answer is repeated.
     if ((error as ProgramError).exitCode !== undefined) installed = { indexedAt, version: undefined };
@@ -74,7 +84,7 @@ async function installedVersion(): Promise<string | undefined> {
 async function readFacts(): Promise<DrbdFacts> {
   const helper = (await textOf('/sys/module/drbd/parameters/usermode_helper')).trim();
   return {
-    version: /^version: (\S+)/.exec(await textOf('/proc/drbd'))?.[1] ?? (await installedVersion()),
+    version: releaseIn(await textOf('/proc/drbd')) ?? (await installedVersion()),
     helper: existsSync(helper) ? helper : undefined,
     missingPackages: [
       ...(drbdPrograms.every(findProgram) ? [] : ['drbd-utils']),
