@@ -283,3 +283,27 @@ t.test("the ledger of 0.5.0 is followed, and that release can read today's", asy
   t.match(JSON.parse(stored).ledger.open.new, { id: 'new', summary: 'new', next: 'look', since: Number });
   t.notMatch(stored, 'hunter2');
 });
+
+t.test('requests name Balsa, and to Discord in its own form', async (t) => {
+  for (const [name, agent] of [
+    ['json', /^balsa\/\d/],
+    ['discord', /^DiscordBot \(balsa, \d.*\)$/],
+    ['discordAsSlack', /^DiscordBot /],
+  ]) {
+    const { test, service } = await clusterWith(t, name);
+    await test();
+    t.match(service.requests[0].headers['user-agent'], agent, name);
+  }
+});
+
+t.test("Discord's deleted webhook is called once, and a proxy's 404 is retried", async (t) => {
+  const { lasts, service, state } = await clusterWith(t, 'discord');
+  service.intercept = () => ({ code: 404, body: '404 page not found' });
+  await lasts(5, [web]);
+  t.ok(service.requests.splice(0).length > 1);
+
+  service.intercept = () => ({ code: 404, body: { message: 'Unknown Webhook', code: 10015 } });
+  await lasts(120, [web]);
+  t.equal(service.requests.length, 1);
+  t.match(state.failure, /Unknown Webhook.*set another notify-url/);
+});

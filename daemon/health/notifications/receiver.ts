@@ -4,6 +4,7 @@ import { mailServerOf } from '../../config/notify-url.ts';
 import type { Config } from '../../config/options.ts';
 import { unlessAborted, withTimeout } from '../../lib/bounded-wait.ts';
 import { errorMessage } from '../../lib/errors.ts';
+import { version } from '../../lib/version.ts';
 import { sendRequest, targetOf } from '../../transport/http/client.ts';
 import { ProxyAgent } from '../../transport/http/proxy-agent.ts';
 import { formats, type Rendered } from './formats.ts';
@@ -14,6 +15,8 @@ import { PartlyDelivered, RateLimited, Refusal } from './refusal.ts';
 const timeoutMs = 15_000;
 const maxAnswerLength = 65_536;
 const maxRetryAfterMs = 3_600_000;
+/** Discord's code for a webhook that was deleted. */
+const unknownWebhook = 10_015;
 
 export type Receiver = Pick<Config, 'notifyUrl' | 'notifyFormat'>;
 
@@ -21,6 +24,7 @@ export type Receiver = Pick<Config, 'notifyUrl' | 'notifyFormat'>;
 interface AnswerFields {
   readonly ok?: unknown;
   readonly success?: unknown;
+  readonly code?: unknown;
   readonly error?: unknown;
   readonly description?: unknown;
   readonly message?: unknown;
@@ -72,13 +76,18 @@ function retryAfterMsOf({ headers }: IncomingMessage, fields: AnswerFields): num
   return Math.min(ms || 0, maxRetryAfterMs);
 }
 
+/** Discord demands this form, also of the messages that it takes in Slack's format. */
+const userAgentFor = ({ pathname }: URL): string =>
+  /^\/api\/(v\d+\/)?webhooks\//.test(pathname) ? `DiscordBot (balsa, ${version})` : `balsa/${version}`;
+
 /** Resolves to the host and its status, if it has accepted the request. */
 async function call(url: URL, kind: Parameters<typeof deniesSuccess>[0], signal: AbortSignal, post?: Rendered) {
   for (const [name, value] of Object.entries(post?.query ?? {})) url.searchParams.set(name, value);
   const target = targetOf(url);
   const agent = new ProxyAgent({});
   try {
-    const request = { ...target, ...post, method: post ? 'POST' : 'GET', agent, timeoutMs, signal };
+    const headers = { 'user-agent': userAgentFor(url), ...post?.headers };
+    const request = { ...target, ...post, headers, method: post ? 'POST' : 'GET', agent, timeoutMs, signal };
     const response = await sendRequest(request).catch((cause: unknown) => {
       throw new Error(`${target.host} does not answer: ${errorMessage(cause)}`);
     });
@@ -91,6 +100,9 @@ async function call(url: URL, kind: Parameters<typeof deniesSuccess>[0], signal:
     if (code < 300) throw new Refusal(`${status}, but has not accepted the request${reasonIn(text, fields, url)}`);
     if (code < 400) throw new Error(`${status}: Balsa follows no redirect, so give the URL that it leads to`);
     const answer = `${status}${reasonIn(text, fields, url)}`;
+    // Discord bans an address that keeps calling a deleted webhook. Any other 404 may be a proxy's, during an outage.
+    if (code === 404 && fields.code === unknownWebhook)
+      throw new RateLimited(`${answer}. Balsa does not call it again: set another notify-url`, Infinity);
     if (code === 429 || code === 503) throw new RateLimited(answer, retryAfterMsOf(response, fields));
     throw new ([401, 404, 408, 502, 504].includes(code) ? Error : Refusal)(answer);
   } finally {
