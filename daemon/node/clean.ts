@@ -21,6 +21,7 @@ import { readRuntimeRecord } from '../kubelet/runtime/runtime-record.ts';
 import { confirm } from '../lib/confirm.ts';
 import { errorMessage, ifMissing } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { removeShutdownOrder } from '../lib/systemd/shutdown-order.ts';
 import { removeAnnouncedAddresses } from '../loadbalancer/address-holder.ts';
 import { withdrawFromCniAddOns } from '../network/cni-add-ons.ts';
 import { ownCniConfigPath, writeLoopbackCniConfig } from '../network/cni-config.ts';
@@ -239,6 +240,7 @@ export async function clean(config: Config, logger: Logger, flags: Record<string
   });
   await unmountImages(root);
   await removeDataPlane(config, logger);
+  await removeShutdownOrder();
   await removePodLogs({ root: join(dataDir, 'kubelet'), podLogs: config.podLogsDir });
   if (hasMarker(dataDir)) logger.info('the data in the external etcd stays as it is');
   logger.info({ dataDir, runDir }, 'removing');

@@ -115,7 +115,7 @@ export const kubeletComponents: ComponentTable<KubeletParts, KubeletEnv> = {
     needs: ['pods'],
     async start({ pods: { context, resources } }, { options: { hostProblems } }) {
       await context.cgroups
-        .orderShutdown?.()
+        .orderShutdown?.(context.runtimeName)
         .catch((err: unknown) => context.logger.warn({ err }, 'a shutdown may end pods before they are handed over'));
       const tiers = new QosTiers(resources.budget, context.cgroups, context.events);
       await tiers.update().catch(async (err: unknown) => {

@@ -31,7 +31,7 @@ export interface Cgroups extends CgroupHost {
   set(name: readonly string[], resources: CgroupResources, options?: { strict: boolean }): Promise<void>;
   removePod(uid: string): Promise<void>;
   /** Keeps a shutdown of the host from ending containers before balsad has stopped. */
-  readonly orderShutdown?: () => Promise<void>;
+  readonly orderShutdown?: (runtimeName: string) => Promise<void>;
   /** To be asked once a pod's cgroup exists. Absent: no. */
   readonly hasSwapController?: () => boolean;
 }
