@@ -386,6 +386,14 @@ const containerd = [
 
 const runc = [
   guarded(...noRestore, { 'CVE-2026-119101': "A restore mounts a host directory that the image's links name" }),
+  open(
+    'runc before 1.6.0 may lack the fix. A ValidatingAdmissionPolicy can keep pods to trusted registries',
+    [api, 'a policy keeps every kind of container and image volume to a trusted registry'],
+    { 'CVE-2026-135844': "An image's huge /etc/passwd takes memory and CPU at a container's start" },
+  ),
+  inapplicable('Neither Balsa nor containerd gives a mount the option tmpcopyup', {
+    'CVE-2026-151720': "tmpcopyup follows a volume's links to the host's files",
+  }),
 ];
 
 export const advisories: Readonly<Record<string, readonly Advisory[]>> = {
