@@ -13,6 +13,7 @@ import { isK3sDataDir } from './k3s/directories.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
 import { lastNodeName } from './last-node-name.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from './node-options.ts';
+import { nodePortWords } from './node-port-ranges.ts';
 import { type Config, kebab, type OptionRow, optionRows } from './options.ts';
 import { ConfigError, parseOption } from './parse.ts';
 import { isDisabled } from './parts.ts';
@@ -142,8 +143,10 @@ export function validateConfig(config: Config): Config {
     throw new ConfigError(errorMessage(error));
   }
   for (const cidr of config.nodeportAddresses)
-    if (cidr !== 'primary' && (parsePrefix(cidr) === undefined || parseCidr(cidr) === undefined))
-      throw new ConfigError(`--nodeport-addresses: "${cidr}" is neither a CIDR, such as 10.0.0.0/8, nor primary`);
+    if (!nodePortWords.includes(cidr) && (parsePrefix(cidr) === undefined || parseCidr(cidr) === undefined))
+      throw new ConfigError(
+        `--nodeport-addresses: "${cidr}" is neither a CIDR, such as 10.0.0.0/8, nor primary, localhost or all`,
+      );
   for (const address of config.loadBalancerExtraIp)
     if (parseIp(address) === undefined || /^(127\.|0\.0\.0\.0$|::1?$)/.test(address))
       throw new ConfigError(`--load-balancer-extra-ip: "${address}" is not an address that other hosts can reach`);

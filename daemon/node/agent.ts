@@ -7,6 +7,7 @@ import type { Config } from '../config/config.ts';
 import { ipv6Beside } from '../config/host-facts.ts';
 import { kubeletSettings } from '../config/kubelet-settings.ts';
 import { nodeExternalIpsOf, nodeLabelsOf, nodeTaintsOf } from '../config/node-options.ts';
+import { nodePortRanges } from '../config/node-port-ranges.ts';
 import { tcpPortsToOpen } from '../config/open-ports.ts';
 import { isDisabled } from '../config/parts.ts';
 import { dockerSocketOf } from '../config/runtime-options.ts';
@@ -26,7 +27,6 @@ import { type Containerd, startContainerd } from '../kubelet/runtime/containerd/
 import { type CriDockerd, criDockerdEndpoint, startCriDockerd } from '../kubelet/runtime/docker/cri-dockerd.ts';
 import type { Stoppable } from '../lib/components/component.ts';
 import { errorMessage } from '../lib/errors.ts';
-import { cidrOfAddress } from '../lib/ip.ts';
 import { pollUntil } from '../lib/retry.ts';
 import { unprivilegedUser } from '../lib/supervisor/unprivileged-user.ts';
 import { startAnnouncer } from '../loadbalancer/announcer.ts';
@@ -322,7 +322,7 @@ export function startServiceProxy(
     nodeIps,
     clusterPodCidr: config.podCidr,
     backend: config.proxyMode,
-    nodePortCidrs: config.nodeportAddresses.flatMap((cidr) => (cidr === 'primary' ? nodeIps.map(cidrOfAddress) : cidr)),
+    nodePortCidrs: nodePortRanges(config.nodeportAddresses, nodeIps),
     reserved,
     trustedCidrs: config.trustedCidrs,
     reachability,

@@ -1,4 +1,5 @@
 // Checks of options against this host: its files, addresses and capacity.
+
 import { accessSync, constants, statSync } from 'node:fs';
 import { cpus, networkInterfaces, totalmem } from 'node:os';
 import { dirname } from 'node:path';
@@ -10,6 +11,7 @@ import { isInstalled } from '../../lib/program-path.ts';
 import { statIfPresent } from '../../lib/stat-if-present.ts';
 import { isLocalAddress } from '../host-facts.ts';
 import { amountOf, kubeletSettings } from '../kubelet-settings.ts';
+import { nodePortWords } from '../node-port-ranges.ts';
 import type { Config } from '../options.ts';
 import { socketOf } from '../runtime-options.ts';
 import { firstBad, type OptionCheck } from './check.ts';
@@ -184,7 +186,7 @@ export const hostChecks: readonly OptionCheck[] = [
     severity: 'warn',
     problem: ({ nodeportAddresses: ranges }) =>
       ranges.length > 0 &&
-      !ranges.includes('primary') &&
+      !ranges.some((range) => nodePortWords.includes(range)) &&
       !ownAddresses().some((address) => cidrsContain(ranges, address)) &&
       'this host has no address in these ranges, so no node port can be reached: correct them, or give primary',
   },

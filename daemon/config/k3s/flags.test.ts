@@ -8,7 +8,7 @@ import { agentFlags, k3sFlags, serverFlags } from './flags.ts';
 import { translateK3sArguments } from './translate.ts';
 
 /** The flags of k3s's pkg/cli/cmds, with the hidden ones and those that it has dropped. */
-const ofAgents = `airgap-extra-registry alsologtostderr bind-address cluster-secret config container-runtime-endpoint data-dir debug
+const ofAgents = `airgap-extra-registry alsologtostderr apiserver-lb-policy bind-address cluster-secret config container-runtime-endpoint data-dir debug
   default-runtime disable-apiserver-lb disable-default-registry-endpoint disable-selinux docker enable-pprof flannel-cni-conf
   flannel-conf flannel-iface image-credential-provider-bin-dir image-credential-provider-config image-service-endpoint kube-proxy-arg
   kubelet-arg lb-server-port log no-flannel node-external-dns node-external-ip node-internal-dns node-ip node-label node-name node-taint
@@ -21,11 +21,12 @@ const ofServers = `advertise-address advertise-port agent-token agent-token-file
   egress-selector-mode embedded-registry etcd-arg etcd-disable-snapshots etcd-expose-metrics etcd-s3 etcd-s3-access-key etcd-s3-bucket
   etcd-s3-bucket-lookup-type etcd-s3-config-secret etcd-s3-endpoint etcd-s3-endpoint-ca etcd-s3-folder etcd-s3-insecure etcd-s3-proxy
   etcd-s3-region etcd-s3-retention etcd-s3-secret-key etcd-s3-session-token etcd-s3-skip-ssl-verify etcd-s3-timeout
-  etcd-snapshot-compress etcd-snapshot-dir etcd-snapshot-name etcd-snapshot-reconcile-interval etcd-snapshot-retention
+  etcd-snapshot-compress etcd-snapshot-dir etcd-snapshot-name etcd-snapshot-reconcile-interval etcd-snapshot-restrictions
+  etcd-snapshot-retention
   etcd-snapshot-schedule-cron flannel-backend flannel-external-ip flannel-ipv6-masq helm-controller-arg helm-job-image https-listen-port
   kine-tls kube-apiserver-arg kube-cloud-controller-arg kube-cloud-controller-manager-arg kube-controller-arg
-  kube-controller-manager-arg kube-scheduler-arg no-deploy secrets-encryption secrets-encryption-provider service-cidr
-  service-node-port-range servicelb-namespace supervisor-metrics supervisor-port system-default-registry tls-san tls-san-security
+  kube-controller-manager-arg kube-scheduler-arg no-deploy node-registration-restrictions secrets-encryption secrets-encryption-provider service-cidr
+  service-node-port-range servicelb-blocked-ports servicelb-namespace supervisor-metrics supervisor-port system-default-registry tls-san tls-san-security
   write-kubeconfig write-kubeconfig-group write-kubeconfig-mode write-kubeconfig-name`;
 
 function errorOf(...args: string[]): string {
@@ -82,4 +83,9 @@ t.test("among Balsa's own flags and keys, one of k3s is refused with the way out
   t.throws(() => loadConfig(fileWith('clusterCidr'), {}), { message: /:1: unknown option .* use --pod-cidr$/ });
   t.throws(() => loadConfig(fileWith('cluster-cidr'), {}), { message: /use --pod-cidr\nhint: .* --k3s-config$/ });
   t.throws(() => loadConfig({ disable: 'servicelb' }, {}), /k3s's name for load-balancer/);
+});
+
+t.test('blocked ports stop the start, because Services would take them', async (t) => {
+  const { notes } = translateK3sArguments(['server', '--servicelb-blocked-ports=22/TCP']);
+  t.match(notes, [{ reason: /ValidatingAdmissionPolicy/, isVital: true }]);
 });

@@ -31,6 +31,7 @@ export const agentFlags: Readonly<Record<string, K3sFlag>> = {
   'cluster-secret': { variable: 'K3S_CLUSTER_SECRET', use: 'use --token-file and --server-token-file' },
   'lb-server-port': { variable: 'K3S_LB_SERVER_PORT', option: 'apiRelayPort' },
   'disable-apiserver-lb': { kind: 'switch', ignored: 'a node always knows every server, and uses one that answers' },
+  'apiserver-lb-policy': { ignored: 'a node uses one server at a time, and changes when it fails', unless: /^first$/ },
   'bind-address': { option: 'bindAddress', isVital: true },
   'data-dir': {
     alias: 'd',
@@ -135,6 +136,17 @@ export const serverFlags: Readonly<Record<string, K3sFlag>> = {
   'flannel-external-ip': { kind: 'switch', needless: 'nodes beyond a NAT are reached at their --node-external-ip' },
   'egress-selector-mode': { needless: 'a server uses a tunnel to each node that it cannot reach directly' },
   'servicelb-namespace': { needless: 'LoadBalancer Services need no pods' },
+  'servicelb-blocked-ports': {
+    kind: 'list',
+    ignored:
+      'a LoadBalancer Service can take any port that the cluster itself does not use. Refuse those ports with a ValidatingAdmissionPolicy, and remove this key',
+    isVital: true,
+  },
+  'node-registration-restrictions': {
+    kind: 'list',
+    ignored:
+      "Balsa always refuses an agent that claims another node's internal address, except behind NAT or in place of a NotReady node, but it does not compare external addresses",
+  },
 
   disable: { kind: 'list', use: 'use --disable' },
   'no-deploy': { kind: 'list', use: 'use --disable' },
@@ -183,6 +195,10 @@ export const serverFlags: Readonly<Record<string, K3sFlag>> = {
   'etcd-snapshot-name': { ignored: 'snapshots are named after their server and their time' },
   'etcd-snapshot-compress': { kind: 'switch', ignored: 'snapshots have one format, which cannot be chosen' },
   'etcd-snapshot-reconcile-interval': { needless: 'snapshots are listed directly from their directory or bucket' },
+  'etcd-snapshot-restrictions': {
+    kind: 'list',
+    ignored: "the cluster's administrators can download snapshots, and change their directory and their bucket",
+  },
   'etcd-s3': { kind: 'switch', use: 'leave it out, and set --etcd-s3-endpoint and --etcd-s3-bucket' },
   'etcd-s3-endpoint': { use: 'use --etcd-s3-endpoint' },
   'etcd-s3-insecure': { kind: 'switch', use: 'give --etcd-s3-endpoint an http:// URL' },

@@ -45,7 +45,7 @@ export const listenerOptions = {
       scope: 'node',
       kind: 'list',
       fallback: [],
-      help: "CIDRs of this host's addresses that have the node ports, or primary for the node's own (default: all)",
+      help: "CIDRs of this host's addresses that have the node ports, primary for the node's own, localhost, or all (default: all)",
     },
     {
       name: 'loadBalancerExtraIp',
