@@ -56,6 +56,14 @@ t.test('a quota of amounts wants them stated', async (t) => {
     await createPod('unstated'),
     'pods "unstated" is forbidden: failed quota: amounts: must specify limits.memory for: c; requests.cpu for: c',
   );
+  const whole = (name: string, resources: object) =>
+    client.create(
+      pods,
+      { metadata: { name, namespace }, spec: { resources, containers: [{ name: 'c', image: 'i' }] } },
+      { dryRun: true },
+    );
+  await t.rejects(whole('partly', { requests: { cpu: '1m' } }), /must specify limits.memory for: c$/);
+  await t.resolves(whole('wholly', { requests: { cpu: '1m' }, limits: { memory: '1Mi' } }));
   const resources = { requests: { cpu: '600m' }, limits: { memory: '100Mi' } };
   t.equal(await createPod('first', resources), 'done');
   t.same(await used('amounts'), { 'requests.cpu': '600m', 'limits.memory': '100Mi' });

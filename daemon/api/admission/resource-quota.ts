@@ -1,6 +1,6 @@
 import { copyJson } from '../../apimachinery/json-value.ts';
 import { parseQuantity, type Quantity, zeroQuantity } from '../../apimachinery/quantity.ts';
-import { hasPodResources, inScope, isAbout, type Usage, usageOf } from '../../apimachinery/quota-usage.ts';
+import { inScope, isAbout, type Usage, usageOf } from '../../apimachinery/quota-usage.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import type { Pod, ResourceQuota } from '../../apimachinery/types/core-v1.ts';
 import { pods } from '../../apimachinery/types/resources.ts';
@@ -145,12 +145,12 @@ function missingAmounts(request: AdmissionRequest, quota: ResourceQuota): string
   if (operation !== 'CREATE' || handle.resource !== 'pods' || handle.group !== '') return '';
   if (object === undefined || !inScope(quota.spec, handle, object)) return '';
   const { spec } = object as Pod;
-  if (hasPodResources(spec)) return '';
   const parts: string[] = [];
   for (const name of restricted(request, quota).filter((one) => toBeStated.test(one))) {
     const [kind, amount] = name.startsWith('limits.')
       ? (['limits', name.slice('limits.'.length)] as const)
       : (['requests', name.replace(/^requests\./, '')] as const);
+    if (spec.resources?.[kind]?.[amount] !== undefined) continue;
     const without = [...(spec.initContainers ?? []), ...spec.containers]
       .filter(({ resources }) => resources?.[kind]?.[amount] === undefined)
       .map((container) => container.name);
