@@ -192,3 +192,8 @@ t.test('IPv6 addresses are spelled as the kernel lists them', async (t) => {
     ['fd01::5', 'fd02::1', 'fd00::1'],
   );
 });
+
+t.test('a new pod that has the address of a terminating one gets no traffic before it is ready', async (t) => {
+  const both = [at('10.0.0.1', terminating), at('10.0.0.1', { conditions: { ready: false, serving: false } })];
+  t.same([cluster({}, both), cluster({}, both.toReversed())], [[], []]);
+});

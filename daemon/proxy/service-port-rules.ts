@@ -186,6 +186,9 @@ function plain(endpoint: KnownEndpoint): RuleEndpoint {
   return { ip: endpoint.ip, port: endpoint.port, local: endpoint.local };
 }
 
+/** Of two endpoints with one address, one may be a terminating pod whose address a new pod has got. The new pod counts. */
+const rankOf = ({ terminating, ready }: KnownEndpoint): number => (terminating ? 0 : 2) + Number(ready);
+
 /** Endpoints of one port from all slices, sorted, each address once: while it moves between slices it may be in two. */
 function endpointsOf(
   slices: readonly EndpointSlice[],
@@ -207,7 +210,7 @@ function endpointsOf(
         const candidate = knownEndpoint(endpoint, slice, ip, port.port, topology);
         const key = `${ip} ${port.port}`;
         const other = known.get(key);
-        if (other === undefined || (!other.ready && candidate.ready)) known.set(key, candidate);
+        if (other === undefined || rankOf(candidate) > rankOf(other)) known.set(key, candidate);
       }
     }
   }
