@@ -4,7 +4,7 @@ import t from 'tap';
 import { envFileReader, parseEnvFile } from './env-file.ts';
 
 t.test('quoted values, over several lines, between comments', async (t) => {
-  const text = "# first\n\n  A='one' # why\nB='two\n\nlines'\nC= 'not this'\nA='again'\nD='#'";
+  const text = "# first\n\n  A='one' # why\nB='two\n\nlines'\nC= # empty\nA='again'\nD='#'";
   t.strictSame(
     [...parseEnvFile(text, 'env')],
     [
@@ -14,7 +14,7 @@ t.test('quoted values, over several lines, between comments', async (t) => {
       ['D', '#'],
     ],
   );
-  for (const wrong of ['A=bare', 'A="double"', "A ='x'", "A='open", 'word', "A='x' y"])
+  for (const wrong of ['A=bare', 'A="double"', "A ='x'", "A='open", 'word', "A='x' y", "A= 'x'", "A='x'#y"])
     t.throws(() => parseEnvFile(`\n${wrong}`, 'env'), { message: 'env:2: invalid environment variable format' }, wrong);
 });
 
@@ -28,7 +28,7 @@ t.test('other line ends and a BOM give the same values, and a mistake is named b
 });
 
 t.test('a key of a file in a volume, and nothing outside it', async (t) => {
-  const root = t.testdir({ secret: "A='host'", volume: { env: "A='mine'" } });
+  const root = t.testdir({ secret: "A='host'", volume: { env: "A='mine'\nEMPTY=''" } });
   symlinkSync(join(root, 'secret'), join(root, 'volume', 'link'));
   const value = (path: string, key: string, optional = false) =>
     envFileReader(() => join(root, 'volume'))({ volumeName: 'v', path, key, optional });
@@ -36,7 +36,9 @@ t.test('a key of a file in a volume, and nothing outside it', async (t) => {
   t.equal(await value('env', 'B', true), undefined);
   await t.rejects(value('env', 'B'), /^environment variable key "B" not found in file ".*env"$/);
   await t.rejects(value('link', 'A'), { message: "couldn't parse env file" });
-  await t.rejects(value('none', 'A', true), { message: "couldn't parse env file" });
+  t.equal(await value('env', 'EMPTY'), '');
+  t.equal(await value('none', 'A', true), undefined);
+  await t.rejects(value('none', 'A'), { message: "couldn't parse env file" });
 });
 
 t.test("a container's env files are read once, and have 1 MiB together", async (t) => {

@@ -13,7 +13,7 @@ const maxBytes = 1024 * 1024;
 export function parseEnvFile(text: string, file: string): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
   const space = /[ \t]*(?:#[^\n]*)?(?:\n|$)/y;
-  const variable = /[ \t]*([^=\s]+)=(?:'([^']*)'[ \t]*(?:#[^\n]*)?|(?=[ \t])[^\n]*)(?:\n|$)/y;
+  const variable = /[ \t]*([^=\s]+)=(?:'([^']*)'|(?=[ \t]))(?:[ \t]+(?:#[^\n]*)?)?(?:\n|$)/y;
   for (let at = 0; at < text.length;) {
     space.lastIndex = variable.lastIndex = at;
     if (space.test(text)) {
@@ -41,14 +41,20 @@ export type EnvFileReader = (selector: FileKeySelector) => Promise<string | unde
 export function envFileReader(volumePath: (volume: string) => string | undefined): EnvFileReader {
   const files = new Map<string, ReadonlyMap<string, string>>();
   let remainingBytes = maxBytes;
-  async function read(root: string, path: string): Promise<ReadonlyMap<string, string>> {
+  async function read(
+    root: string,
+    path: string,
+    isOptional: boolean,
+  ): Promise<ReadonlyMap<string, string> | undefined> {
     try {
       const content = await readBeneath(root, path, remainingBytes);
       remainingBytes -= content.length;
       return parseEnvFile(decodeText(content, path), path);
     } catch (cause) {
       if (cause instanceof InputError) throw new Error(`couldn't parse env file: ${cause.message}`);
-      const isLarge = (cause as NodeJS.ErrnoException).code === 'EFBIG';
+      const { code } = cause as NodeJS.ErrnoException;
+      if (isOptional && code === 'ENOENT') return undefined;
+      const isLarge = code === 'EFBIG';
       const limit = isLarge ? `: with ${JSON.stringify(path)}, the container's env files have more than 1 MiB` : '';
       throw new Error(`couldn't parse env file${limit}`, { cause });
     }
@@ -58,10 +64,11 @@ export function envFileReader(volumePath: (volume: string) => string | undefined
     if (root === undefined)
       throw new Error(`cannot find the volume ${JSON.stringify(volumeName)} referenced by FileKeyRef`);
     const file = join(root, path);
-    const variables = files.get(file) ?? (await read(root, path));
+    const variables = files.get(file) ?? (await read(root, path, optional === true));
+    if (variables === undefined) return undefined;
     files.set(file, variables);
     const value = variables.get(key);
-    if (value) return value;
+    if (value !== undefined) return value;
     if (optional === true) return undefined;
     throw new Error(`environment variable key ${JSON.stringify(key)} not found in file ${JSON.stringify(file)}`);
   };
