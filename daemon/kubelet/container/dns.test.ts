@@ -33,3 +33,12 @@ t.test("the node's resolv.conf is read off the main thread, because its disk may
   beforeFileCall(t, fs, 'readFileSync', failWith('EWOULDBLOCK', file));
   t.same((await hostDns(file)).servers, ['192.0.2.1']);
 });
+
+t.test("a resolver's address with a zone is inherited only in the host's network", async (t) => {
+  const cluster = { servers: ['10.96.0.10'], domain: 'cluster.local' };
+  const inherited = (spec: object, ...servers: string[]) =>
+    podDns(pod('a', { dnsPolicy: 'Default', ...spec }), cluster, { servers, searches: [], options: [] }).servers;
+  t.same(inherited({}, 'fe80::1%3', '192.0.2.1'), ['192.0.2.1']);
+  t.same(inherited({}, 'fe80::1%eth0'), ['10.96.0.10']);
+  t.same(inherited({ hostNetwork: true }, 'fe80::1%3'), ['fe80::1%3']);
+});

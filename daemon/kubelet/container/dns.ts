@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import type { DNSConfig } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { decodeText } from '../../apimachinery/text-file.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
@@ -75,11 +76,18 @@ function withinLimits(config: DNSConfig, warn: Warn): DNSConfig {
   return { ...config, servers: config.servers.slice(0, maxNameservers), searches };
 }
 
-/** A pod reaches resolvers on the node's loopback interface, such as Docker's, only through the cluster DNS, which forwards to them. */
+/**
+ * A pod reaches resolvers on the node's loopback interface, such as Docker's, only through the cluster DNS, which forwards
+ * to them. The same goes for an address with a zone, such as `fe80::1%eth0`, which names an interface of the node.
+ */
 function inheritedServers(servers: string[], cluster: ClusterDns, hostNetwork: boolean): string[] {
   if (servers.length === 0) return ['127.0.0.1'];
-  const isOutOfReach = !hostNetwork && cluster.resolvConf === undefined && servers.every(isLoopback);
-  return isOutOfReach && cluster.servers.length > 0 ? [...cluster.servers] : servers;
+  if (hostNetwork) return servers;
+
+  const usable = servers.filter((server) => isIP(server) !== 0 && !server.includes('%'));
+  const isOutOfReach = usable.length === 0 || (cluster.resolvConf === undefined && usable.every(isLoopback));
+  if (isOutOfReach && cluster.servers.length > 0) return [...cluster.servers];
+  return usable.length > 0 ? usable : ['127.0.0.1'];
 }
 
 /** Builds a pod's resolv.conf from its `dnsPolicy` and `dnsConfig`. `host` is the node's own. */
