@@ -10,6 +10,8 @@ export interface KubeletEvents {
   container(pod: Pod, container: Pick<Container, 'name'>, type: EventType, reason: string, message: string): void;
   claim(claim: PersistentVolumeClaim, type: EventType, reason: string, message: string): void;
   node(type: EventType, reason: string, message: string): void;
+  /** Later events about the node carry this uid. */
+  setNodeUid?(uid: string): void;
 }
 
 /** `spec.containers{web}`, by the list that the container is in. */
@@ -35,8 +37,8 @@ function podReference(pod: Pod, fieldPath?: string): ObjectReference {
 /** `diagnoses` has a rate limit of its own, which the repeated failures of a pod do not use up. */
 export function createKubeletEvents(recorder: EventRecorder, nodeName: string, diagnoses = recorder): KubeletEvents {
   const recorderOf = (reason: string): EventRecorder => (reason === diagnosisEventReason ? diagnoses : recorder);
-  // The kubelet knows its node by name before it knows the object: the name stands in for the uid.
-  const node: ObjectReference = { apiVersion: 'v1', kind: 'Node', name: nodeName, uid: nodeName };
+  // Until the node has registered, its name stands in for the uid. `kubectl describe` looks for both.
+  let node: ObjectReference = { apiVersion: 'v1', kind: 'Node', name: nodeName, uid: nodeName };
   return {
     pod: (pod, type, reason, message) => recorderOf(reason).event(podReference(pod), type, reason, message),
     container: (pod, { name }, type, reason, message) =>
@@ -44,6 +46,9 @@ export function createKubeletEvents(recorder: EventRecorder, nodeName: string, d
     claim: (claim, type, reason, message) =>
       recorder.event({ ...claim, apiVersion: 'v1', kind: 'PersistentVolumeClaim' }, type, reason, message),
     node: (type, reason, message) => recorder.event(node, type, reason, message),
+    setNodeUid(uid) {
+      node = { ...node, uid };
+    },
   };
 }
 

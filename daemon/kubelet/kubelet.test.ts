@@ -451,3 +451,41 @@ t.test('a container waits for the image that a volume of it is, and says so', as
   const pod = await node.until('p', (pod) => only(pod)?.state?.waiting?.reason === 'ErrImageNeverPull');
   t.equal(only(pod)?.state?.waiting?.message, 'Container image "none:v1" is not present with pull policy of Never');
 });
+
+t.test('after a restart, a new pod that is listed first does not get the room of a running one', async (t) => {
+  const node = await startHollowNode(t);
+  const { allocatable } = (await node.client.get(nodes, { name: 'n1' })).status;
+  const all = { resources: { requests: { cpu: allocatable.cpu } } };
+  await node.create('a-new', { nodeName: '' }, all);
+  await node.run('b-running', {}, all);
+  await node.restart(() => node.patch('a-new', { spec: { nodeName: 'n1' } }));
+  t.equal((await node.inPhase('a-new', 'Failed')).status?.reason, 'OutOfcpu');
+  t.equal((await node.get('b-running')).status?.phase, 'Running');
+});
+
+t.test('a pod without a sandbox says so in its condition, until it has one', async (t) => {
+  const node = await startHollowNode(t);
+  const sandboxOf = ({ status }: Pod) => findCondition(status?.conditions, 'PodReadyToStartContainers');
+  const run = node.runtime.runPodSandbox.bind(node.runtime);
+  node.runtime.runPodSandbox = () => Promise.reject(new Error('no network'));
+  await node.create('p');
+  t.match(sandboxOf(await node.until('p', sandboxOf)), {
+    status: 'False',
+    reason: 'PodSandboxNotReady',
+    message: 'no pod sandbox exists',
+  });
+
+  node.runtime.runPodSandbox = run;
+  t.match(sandboxOf(await node.until('p', isPodReady)), { status: 'True', reason: undefined, message: undefined });
+});
+
+t.test('a missing pull Secret is reported only if the pull fails', async (t) => {
+  const node = await startHollowNode(t);
+  const spec = { imagePullSecrets: [{ name: 'absent' }] };
+  const pull = node.runtime.pullImage.bind(node.runtime);
+  node.runtime.pullImage = async (image) => (image.includes('app') ? pull(image) : Promise.reject(new Error('denied')));
+  await node.run('public', spec, { imagePullPolicy: 'Always' });
+  await node.create('private', spec, { image: 'secret:v1' });
+  t.match(await node.warning('private', 'FailedToRetrieveImagePullSecret'), /absent/);
+  t.notOk((await reasonsOf(node, 'public')).includes('FailedToRetrieveImagePullSecret'));
+});

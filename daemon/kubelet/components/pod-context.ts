@@ -336,8 +336,11 @@ export function createPodParts(
     services: () => serviceInformer.lister.list(),
     endpointRemoval: createEndpointRemoval(runtime, () => context.services(), component),
     allocatable: () => ({ ...resources.allocatable, ...devices.count('healthy') }),
-    nodeObject: async (now) =>
-      now ? client.get(nodes, { name: nodeName }).catch(() => node().registration.node) : node().registration.node,
+    async nodeObject(now) {
+      const { registration } = node();
+      const fresh = now ? await client.get(nodes, { name: nodeName }).catch(() => undefined) : undefined;
+      return registration.withOwnLabels(fresh ?? registration.node);
+    },
     podRanges: new PodRanges(options.podCidrs ?? (() => []), wakeAll),
     networkProblem: () => health.networkProblem ?? context.podRanges.problem,
     pressures: () => health.pressures,

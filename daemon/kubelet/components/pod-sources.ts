@@ -39,6 +39,7 @@ export function createPodSources(
           client,
           workers,
           status: context.status,
+          probes: context.probes,
           informer: podInformer,
           node: () => registration.node,
           logger,

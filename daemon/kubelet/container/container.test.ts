@@ -258,8 +258,9 @@ t.test("a Localhost profile needs a name, which is relative to the node's direct
   for (const field of ['seccompProfile', 'appArmorProfile'])
     for (const localhostProfile of ['', undefined])
       t.throws(contextWith({ [field]: { type: 'Localhost', localhostProfile } }), {
-        message: `localhostProfile must be set if ${field} type is Localhost.`,
+        message: `localhostProfile must be set if ${field} type is Localhost`,
       });
+  t.throws(contextWith({ seccompProfile: { type: 'Newer' } }), /unsupported seccompProfile type "Newer"/);
   const seccompProfile = { type: 'Localhost', localhostProfile: 'a/b.json' };
   t.equal(contextWith({ seccompProfile })().seccomp?.localhostRef, '/s/a/b.json');
 });

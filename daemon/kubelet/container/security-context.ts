@@ -17,6 +17,7 @@ import type {
   SeccompProfile,
   SecurityContext,
 } from '../../apimachinery/types/core-v1.ts';
+import { own } from '../../lib/own-keys.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import type { Image } from '../runtime/runtime.ts';
 import { containerSeLinuxOptions } from '../security-modules/selinux-level.ts';
@@ -69,12 +70,16 @@ export function effectiveSecurityContext(pod: Pod, container: Container): Securi
 function securityProfile(field: string, profile: SeccompProfile | undefined, directory: string): SecurityProfile {
   // Some runtimes take an empty name for no profile.
   if (profile?.type === 'Localhost' && !profile.localhostProfile)
-    throw new Error(`localhostProfile must be set if ${field} type is Localhost.`);
+    throw new Error(`localhostProfile must be set if ${field} type is Localhost`);
   const types: Record<string, ProfileType> = {
+    Unconfined: ProfileType.Unconfined,
     RuntimeDefault: ProfileType.RuntimeDefault,
     Localhost: ProfileType.Localhost,
   };
-  const profileType = types[profile?.type ?? ''] ?? ProfileType.Unconfined;
+  const profileType = profile === undefined ? ProfileType.Unconfined : own(types, profile.type ?? '');
+  // A newer server may admit a type that this node does not know. The container must not run unconfined then.
+  if (profileType === undefined)
+    throw new Error(`unsupported ${field} type "${profile?.type ?? ''}" (supported: ${Object.keys(types).join(', ')})`);
   const localhostRef = profileType === ProfileType.Localhost ? `${directory}${profile?.localhostProfile ?? ''}` : '';
   return SecurityProfile.fromPartial({ profileType, localhostRef });
 }

@@ -33,23 +33,11 @@ export function imageAccess(
   events: KubeletEvents,
   nodeCredentials: NodeCredentials,
 ): ImageAccess {
-  async function credentialsFor(pod: Pod, image: string): Promise<PullCredential[]> {
-    const { credentials, problems } = await pullCredentials(pod, image, config);
-    if (problems.length > 0)
-      events.pod(
-        pod,
-        'Warning',
-        'FailedToRetrieveImagePullSecret',
-        `Unable to use image pull secrets: ${problems.join('; ')}`,
-      );
-    return credentials;
-  }
-
   /** Whether the pod has shown, or need not show, that it could pull an image that the node has. */
   async function mayUse(pod: Pod, image: string, id: string): Promise<boolean> {
     const grants = await records.grantsOf(id);
     if (grants === undefined || grants.includes(anyone) || grants.includes(podGrant(pod))) return true;
-    const known = (await credentialsFor(pod, image))
+    const known = (await pullCredentials(pod, image, config)).credentials
       .map(grantsOf)
       .find((own) => own.some((one) => grants.includes(one)));
     if (known !== undefined) await records.grant(id, [...known, podGrant(pod)]);
@@ -58,7 +46,7 @@ export function imageAccess(
 
   /** The credentials to try, with who may use the image afterwards: the pod's, then the node's, which every pod has. */
   async function* attempts(pod: Pod, image: string, signal: AbortSignal | undefined): AsyncGenerator<PullAttempt> {
-    const credentials = await credentialsFor(pod, image);
+    const { credentials, problems: unusable } = await pullCredentials(pod, image, config);
     for (const one of credentials) yield { auth: one.auth, grants: [...grantsOf(one), podGrant(pod)] };
     const { auths, problems } = await nodeCredentials(image, signal);
     if (problems.length > 0) {
@@ -67,6 +55,11 @@ export function imageAccess(
     }
     for (const auth of auths) yield { auth, grants: [anyone] };
     if (credentials.length + auths.length === 0) yield { auth: undefined, grants: [anyone] };
+
+    // Every attempt has failed. Until then, a missing Secret is no fault: many charts name one in case it is needed.
+    if (unusable.length === 0) return;
+    const message = `Unable to use image pull secrets: ${unusable.join('; ')}`;
+    events.pod(pod, 'Warning', 'FailedToRetrieveImagePullSecret', message);
   }
 
   return { mayUse, attempts };

@@ -22,7 +22,7 @@ t.test('both reservations and the hard thresholds count, soft ones do not', asyn
     '--eviction-soft=nodefs.available<50%',
     '--eviction-soft-grace-period=nodefs.available=1m',
   );
-  t.match(capacity, { cpu: '4', memory: '8388608Ki' });
+  t.match(capacity, { cpu: '4', memory: '8388608Ki', 'ephemeral-storage': String(100 * GI) });
   t.strictSame(allocatable, { cpu: '2500m', pods: '110', memory: '4194304Ki', 'ephemeral-storage': String(90 * GI) });
   t.strictSame(budget, { milliCpus: 2500, memoryBytes: 6 * GI, pids: 29_000 });
 });

@@ -38,13 +38,13 @@ export function allocate(machine: Machine, maxPods: number, { reserved, eviction
       cpu: String(cpus),
       ...shared,
       memory: kibibytes(memoryBytes),
-      'ephemeral-storage': kibibytes(diskBytes),
+      'ephemeral-storage': canonicalQuantity(diskBytes),
     },
     allocatable: {
       cpu: canonicalQuantity(`${milliCpus}m`),
       ...shared,
       memory: kibibytes(Math.max(0, left('memory', memoryBytes, keptMemory, kibibytes) - hugeBytes)),
-      'ephemeral-storage': String(Math.floor(left('ephemeral-storage', diskBytes, keptDisk, kibibytes))),
+      'ephemeral-storage': canonicalQuantity(Math.floor(left('ephemeral-storage', diskBytes, keptDisk, kibibytes))),
     },
     budget: {
       milliCpus,

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { apiError } from '../../apimachinery/api-error.ts';
-import { nodes } from '../../apimachinery/types/resources.ts';
+import { events, nodes } from '../../apimachinery/types/resources.ts';
 import { defaultKubeletSettings } from '../../config/kubelet-settings.ts';
 import { soon } from '../../lib/testing/eventually.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
@@ -22,9 +22,16 @@ for (const refusal of refusals)
       client.patch = (resource, ...rest) =>
         isRefused && resource.kind === 'Node' ? Promise.reject(refusal) : patch(resource, ...rest);
     });
-    const { pod } = await run('webhook');
+    const { pod } = await run('webhook', { nodeSelector: { 'kubernetes.io/os': 'linux' } });
     t.equal(pod.status?.phase, 'Running');
 
     isRefused = false;
     await soon('the label', async () => (await client.get(nodes, key)).metadata.labels?.['kubernetes.io/os']);
   });
+
+t.test("the node's events carry its uid", async (t) => {
+  const { client, stop } = await startHollowNode(t);
+  await stop();
+  const starting = (await client.list(events)).items.find(({ reason }) => reason === 'Starting');
+  t.equal(starting?.involvedObject.uid, (await client.get(nodes, key)).metadata.uid);
+});

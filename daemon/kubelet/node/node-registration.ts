@@ -187,6 +187,18 @@ export class NodeRegistration {
     };
   }
 
+  #newNodeLabels(): Record<string, string> {
+    return Object.fromEntries(
+      Object.entries(this.#wantedLabels()).filter((label): label is [string, string] => label[1] !== null),
+    );
+  }
+
+  /** A Node that another has created lacks the node's own labels until they are written. No pod may be refused for that. */
+  withOwnLabels(node: Node | undefined): Node | undefined {
+    if (node === undefined || this.#areOptionsApplied) return node;
+    return { ...node, metadata: { ...node.metadata, labels: { ...node.metadata.labels, ...this.#newNodeLabels() } } };
+  }
+
   #volumeAnnotations(): Record<string, string> {
     return {
       [localPathRootAnnotation]: this.#options.localPathRoot,
@@ -196,8 +208,13 @@ export class NodeRegistration {
     };
   }
 
-  /** Reads the Node, or creates it. */
   async #register(signal?: AbortSignal): Promise<void> {
+    await this.#readOrCreate(signal);
+    const uid = this.#node?.metadata.uid;
+    if (uid !== undefined) this.#options.events.setNodeUid?.(uid);
+  }
+
+  async #readOrCreate(signal?: AbortSignal): Promise<void> {
     const { client, nodeName, taints, cloud, podRanges, duplicates, logger } = this.#options;
     this.#areOptionsApplied = false;
     try {
@@ -214,9 +231,7 @@ export class NodeRegistration {
       kind: 'Node',
       metadata: {
         name: nodeName,
-        labels: Object.fromEntries(
-          Object.entries(this.#wantedLabels()).filter((label): label is [string, string] => label[1] !== null),
-        ),
+        labels: this.#newNodeLabels(),
         annotations: {
           'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
           ...this.#volumeAnnotations(),

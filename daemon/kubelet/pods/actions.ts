@@ -50,18 +50,19 @@ const nothing: PodActions = {
   kills: [],
 };
 
-/** Whether the pod needs another sandbox, and its number. */
-function sandboxChange(pod: Pod, runtime: PodRuntime): { changed: boolean; attempt: number } {
+/** Returns why the pod needs a new sandbox, in upstream's words. Undefined if its newest one will do. */
+export function sandboxProblem(pod: Pod, runtime: PodRuntime): string | undefined {
   const [newest] = runtime.sandboxes;
-  if (newest === undefined) return { changed: true, attempt: 0 };
-  const next = { changed: true, attempt: (newest.metadata?.attempt ?? 0) + 1 };
+  if (newest === undefined) return 'no pod sandbox exists';
   const ready = runtime.sandboxes.filter(({ state }) => state === PodSandboxState.SANDBOX_READY);
-  if (ready.length > 1 || newest.state !== PodSandboxState.SANDBOX_READY) return next;
+  if (ready.length > 1) return 'multiple pod sandboxes are ready and need to be reconciled';
+  if (newest.state !== PodSandboxState.SANDBOX_READY) return 'pod sandbox is not ready';
+
   const hostNetwork = pod.spec?.hostNetwork === true;
   const mode = newest.linux?.namespaces?.options?.network;
-  if (mode !== undefined && mode !== (hostNetwork ? NamespaceMode.NODE : NamespaceMode.POD)) return next;
-  if (!hostNetwork && (newest.network?.ip ?? '') === '') return next;
-  return { changed: false, attempt: newest.metadata?.attempt ?? 0 };
+  if (mode !== undefined && mode !== (hostNetwork ? NamespaceMode.NODE : NamespaceMode.POD))
+    return 'network namespace mode changed and sandbox needs to be recreated';
+  return hostNetwork || newest.network?.ip ? undefined : 'pod sandbox has no IP address';
 }
 
 const definitionChanged = (container: Container, running: RuntimeContainer): boolean =>
@@ -200,8 +201,9 @@ export function computeActions(
   results: ProbeResults,
   hasLostAddress = false,
 ): PodActions {
-  const { changed, attempt } = sandboxChange(pod, runtime);
-  if (changed) return planNewSandbox(pod, runtime, attempt);
+  const [newest] = runtime.sandboxes;
+  const attempt = newest?.metadata?.attempt ?? 0;
+  if (sandboxProblem(pod, runtime) !== undefined) return planNewSandbox(pod, runtime, newest ? attempt + 1 : 0);
   if (hasLostAddress && pod.spec.hostNetwork !== true) return planNewSandbox(pod, runtime, attempt + 1);
   const restartAllAfter = causeOfRestartAll(pod, runtime);
   if (restartAllAfter !== undefined) return { ...nothing, attempt, restartAllAfter };

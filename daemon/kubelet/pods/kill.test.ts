@@ -1,6 +1,8 @@
+import { createServer } from 'node:http';
 import t from 'tap';
 import { pods } from '../../apimachinery/types/resources.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
+import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 import { PodWorkers } from './pod-workers.ts';
 
@@ -92,3 +94,16 @@ t.test(
     t.equal(status.phase, 'Running');
   },
 );
+
+t.test("the preStop hook of a pod in the host's network goes to the node's address", async (t) => {
+  const paths: string[] = [];
+  const server = createServer(({ url }, response) => response.end(`${paths.push(url)}`));
+  const port = await listenOnLoopback(server);
+  t.teardown(() => server.close().closeAllConnections());
+  const node = await startHollowNode(t, {}, { nodeIp: '127.0.0.1' });
+  await node.run('app', { hostNetwork: true }, { lifecycle: { preStop: { httpGet: { port, path: '/drain' } } } });
+
+  await node.remove('app', 30);
+  await eventually('the container ends', () => node.containerOf('app')?.status.finishedAt !== 0n);
+  t.strictSame(paths, ['/drain']);
+});

@@ -18,6 +18,7 @@ export interface KillContext {
   readonly events: KubeletEvents;
   readonly logger: Logger;
   readonly freezes?: PodFreezes;
+  readonly hostIps?: readonly string[];
 }
 
 export interface KillOptions {
@@ -74,7 +75,7 @@ export async function killContainer(
   // A frozen container runs no preStop hook.
   const thaw = context.freezes?.thawOf(pod.metadata?.uid ?? '');
   if (thaw !== undefined) await thaw;
-  const [podIp = ''] = sandboxIps(runtime);
+  const [podIp = ''] = pod.spec.hostNetwork === true ? (context.hostIps ?? []) : sandboxIps(runtime);
   const { grace = new GracePeriod(graceSecondsOf(pod)), message = `Stopping container ${running.name}` } = options;
   context.events.container(pod, { name: running.name }, 'Normal', 'Killing', message);
   const hook = new AbortController();

@@ -1,5 +1,12 @@
 import t from 'tap';
-import { hasStates, newestContainer, type PodRuntime, readPodRuntime, readySandbox } from './pod-runtime.ts';
+import {
+  hasStates,
+  newestContainer,
+  type PodRuntime,
+  readPodRuntime,
+  readySandbox,
+  sandboxIps,
+} from './pod-runtime.ts';
 
 t.test('a reading has the listed states only if nothing was added, removed or changed', async (t) => {
   const reading = { sandboxes: [{ id: 's', state: 0 }], containers: [{ status: { id: 'c', state: 1 } }] };
@@ -26,4 +33,10 @@ t.test('the last attempt is the newest, also if the clock was set back before it
   const reading = await readPodRuntime(runtime, 'uid');
   t.equal(readySandbox(reading)?.id, 'after the reboot');
   t.equal(newestContainer(reading, 'web')?.status.id, 'running');
+});
+
+t.test('a pod has one address of each IP family, whatever its CNI plugin gives it', async (t) => {
+  const additionalIps = ['10.0.0.2', 'fd00::1', 'fd00::2'].map((ip) => ({ ip }));
+  const sandboxes = [{ state: 0, network: { ip: '10.0.0.1', additionalIps } }];
+  t.strictSame(sandboxIps({ sandboxes, containers: [] }), ['10.0.0.1', 'fd00::1']);
 });

@@ -1,6 +1,7 @@
 import { ContainerState, PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { labels } from '../../host/container-labels.ts';
 import { isRuntimeError } from '../../host/runtime-error.ts';
+import { isIpv6 } from '../../lib/ip.ts';
 import { annotations } from '../container/labels.ts';
 import type { ContainerRuntime, ContainerStatus, PodSandboxStatus } from '../runtime/runtime.ts';
 
@@ -41,11 +42,15 @@ export function readySandbox(pod: PodRuntime): PodSandboxStatus | undefined {
 export const hasFinished = (pod: PodRuntime): boolean =>
   pod.sandboxes.length > 0 && readySandbox(pod) === undefined && !pod.containers.some(isRunning);
 
-/** Addresses of the pod, in its own network namespace; none while it has no ready sandbox. */
+/**
+ * Addresses of the pod, in its own network namespace; none while it has no ready sandbox. A CNI plugin may give it more,
+ * but the API takes only one of each IP family.
+ */
 export function sandboxIps(pod: PodRuntime): string[] {
   const network = readySandbox(pod)?.network;
   if (network === undefined || network.ip === '') return [];
-  return [network.ip, ...network.additionalIps.map(({ ip }) => ip)];
+  const other = network.additionalIps.find(({ ip }) => isIpv6(ip) !== isIpv6(network.ip));
+  return other === undefined ? [network.ip] : [network.ip, other.ip];
 }
 
 /** Whether a reading has exactly these sandboxes and containers, in these states, by id. */

@@ -1,6 +1,6 @@
 import type { Diagnosis } from '../../apimachinery/balsa/pod-diagnosis.ts';
 import { isLowOnSpace } from '../../apimachinery/balsa/pod-health-conditions.ts';
-import { isConditionTrue } from '../../apimachinery/conditions.ts';
+import { findCondition, isConditionTrue } from '../../apimachinery/conditions.ts';
 import type { Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
 import type { Inspected, Launch } from '../diagnosis/container-runs.ts';
 import type { LimitsState } from '../diagnosis/limits/review.ts';
@@ -37,6 +37,8 @@ export interface PodState {
   resizeDeferredAt: number | undefined;
   /** The pod has been given other resources, and not all of them are in force yet. */
   resizing: boolean;
+  /** The generation of the pod that asked for those resources. A later one may still be pending. */
+  resizeGeneration: number | undefined;
   /** The runtime's error for a container's resize, until the resize succeeds. */
   resizeError: string | undefined;
   readonly seen: string;
@@ -83,6 +85,7 @@ export function newPodState(pod: Pod): PodState {
     resizeDeferredAt: undefined,
     // After a resize while no kubelet ran, the first status must keep the old resources: only they show what is to be applied.
     resizing: isConditionTrue(pod.status?.conditions, 'PodResizeInProgress') || unappliedResizes(allocated).length > 0,
+    resizeGeneration: findCondition(pod.status?.conditions, 'PodResizeInProgress')?.observedGeneration,
     resizeError: undefined,
     seen: new Date().toISOString(),
     runtime: emptyPodRuntime,

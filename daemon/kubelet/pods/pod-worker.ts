@@ -339,6 +339,7 @@ export class PodWorker {
     }
     if (isResized(wanted, state.pod)) {
       state.resizing = true;
+      state.resizeGeneration = wanted.metadata.generation;
       this.#context.events.pod(wanted, 'Normal', 'ResizeStarted', resizeMessage('started', wanted));
     }
     state.pod = wanted;

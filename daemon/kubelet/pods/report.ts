@@ -8,11 +8,12 @@ import { beforeTheEnd, podStatus } from '../status/pod-status.ts';
 import { readySandbox } from './pod-runtime.ts';
 import { collectTerminationMessages, lastWordsOf, type PodState } from './pod-state.ts';
 
-function resizeFindings({ pendingResize, resizing, resizeError }: PodState) {
+function resizeFindings({ pendingResize, resizing, resizeError, resizeGeneration }: PodState) {
+  const begun = resizeGeneration === undefined ? {} : { observedGeneration: resizeGeneration };
   return {
     ...(pendingResize && { PodResizePending: pendingResize }),
-    ...(resizing && { PodResizeInProgress: {} }),
-    ...(resizeError === undefined ? {} : { PodResizeInProgress: { reason: 'Error', message: resizeError } }),
+    ...(resizing && { PodResizeInProgress: begun }),
+    ...(resizeError === undefined ? {} : { PodResizeInProgress: { ...begun, reason: 'Error', message: resizeError } }),
   };
 }
 

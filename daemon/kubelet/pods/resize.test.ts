@@ -2,9 +2,14 @@ import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { mock } from 'node:test';
 import t, { type Test } from 'tap';
+import { PodSandboxState } from '../../../proto/generated/cri/runtime/v1/api.ts';
+import { findCondition } from '../../apimachinery/conditions.ts';
+import { pod as testPod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
 import { unappliedResizes } from './allocation.ts';
+import { newPodState } from './pod-state.ts';
+import { preparePodCgroup, resizeContainers } from './resize.ts';
 
 const inProgress = ({ status }: Pod) => status?.conditions?.some(({ type }) => type === 'PodResizeInProgress');
 
@@ -92,4 +97,38 @@ t.test('a waiting container whose status has no resources is not being resized',
   const podIn = (state: object) => ({ spec, status: { containerStatuses: [{ name: 'c', state }] } }) as Pod;
   t.same(unappliedResizes(podIn({ waiting: {} })), []);
   t.equal(unappliedResizes(podIn({ running: {} })).length, 1);
+});
+
+t.test('a resize in progress keeps its generation while a later one is pending', async (t) => {
+  const node = await startHollowNode(t);
+  const { pod } = await node.run('p', {}, { resources: { requests: { cpu: '10m' } } });
+  node.runtime.updateContainerResources = () => Promise.reject(new Error('busy'));
+  const resize = async (cpu: string, generation: number) => {
+    const containers = [{ ...pod.spec.containers[0], resources: { requests: { cpu } } }];
+    return (await node.patch('p', { metadata: { generation }, spec: { containers } })).metadata.generation;
+  };
+  const generationOf = ({ status }: Pod, type: string) => findCondition(status.conditions, type)?.observedGeneration;
+
+  const first = await resize('20m', 2);
+  await node.until('p', inProgress);
+  const second = await resize('9000', 3);
+  const stuck = await node.until('p', (one) => generationOf(one, 'PodResizePending'));
+  t.ok(second > first);
+  t.strictSame([generationOf(stuck, 'PodResizeInProgress'), generationOf(stuck, 'PodResizePending')], [first, second]);
+});
+
+t.test("the pod's cgroup is resized while its only container waits to restart", async (t) => {
+  const limited = (memory: string) =>
+    testPod('p', { containers: [{ name: 'c', resources: { limits: { memory } } }] }, { uid: 'u' });
+  const state = newPodState(limited('100M'));
+  const limits: bigint[] = [];
+  const set = async (_name, { memoryLimitInBytes }) => void limits.push(memoryLimitInBytes);
+  const context = { cgroups: { set }, simulation: {} };
+  await preparePodCgroup(context, state);
+
+  state.runtime = { sandboxes: [{ state: PodSandboxState.SANDBOX_READY }], containers: [] };
+  state.pod = limited('200M');
+  await resizeContainers(context, state);
+  await resizeContainers(context, state);
+  t.strictSame(limits, [100_000_000n, 200_000_000n]);
 });

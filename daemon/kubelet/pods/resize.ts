@@ -7,7 +7,7 @@ import type { KubeletContext } from '../context.ts';
 import type { LinuxContainerResources } from '../runtime/runtime.ts';
 import { restartsToResize } from './actions.ts';
 import { unappliedResizes } from './allocation.ts';
-import { isRunning } from './pod-runtime.ts';
+import { isRunning, readySandbox } from './pod-runtime.ts';
 import type { PodState } from './pod-state.ts';
 import { resizeMessage } from './resize-events.ts';
 import { findContainer } from './restart-policy.ts';
@@ -47,7 +47,10 @@ export async function resizeContainers(context: KubeletContext, state: PodState)
     else resources.set(id, text);
   }
   const { resizeError: before } = state;
-  const isDue = running.length > 0 && (changes.length > 0 || textOf(podLinuxResources(pod)) !== state.podResources);
+  // Also without a running container: one that was killed for its memory must restart under the pod's new limit.
+  const isDue =
+    readySandbox(runtime) !== undefined &&
+    (changes.length > 0 || textOf(podLinuxResources(pod)) !== state.podResources);
   state.resizeError = isDue ? await applyChanges(context, state, changes, restarts) : undefined;
   if (state.resizeError !== undefined && state.resizeError !== before)
     context.events.pod(pod, 'Warning', 'ResizeError', resizeMessage('error', pod, state.resizeError));

@@ -35,6 +35,9 @@ export class ProbeManager implements ProbeResults {
   /** `kind/container id` -> worker, of all pods. */
   readonly #byContainer = new Map<string, ProbeWorker>();
 
+  /** By the uid of a static pod: its mirror as it was first seen, with the status that an earlier kubelet wrote. */
+  readonly #mirrors = new Map<string, Pod>();
+
   constructor(options: {
     runtime: ContainerRuntime;
     events: KubeletEvents;
@@ -98,7 +101,7 @@ export class ProbeManager implements ProbeResults {
           events: this.#events,
           freezes: this.#freezes,
           logger: this.#logger,
-          before: knownOutcome(pod, container, id, kind),
+          before: knownOutcome(this.#mirrors.get(uid) ?? pod, container, id, kind),
           started: () => container.startupProbe === undefined || this.startup(id) === 'success',
           onChange: () => this.#onChange(uid),
         });
@@ -107,6 +110,16 @@ export class ProbeManager implements ProbeResults {
       }
     }
     for (const [key, worker] of workers) if (!wanted.has(key)) this.#end(workers, key, worker);
+  }
+
+  /** A static pod starts without a status, before its mirror can be read. Returns whether the mirror has changed a result. */
+  resumeFrom(uid: string, mirror: Pod): boolean {
+    if (this.#mirrors.has(uid)) return false;
+    this.#mirrors.set(uid, mirror);
+    const succeeded = [...(this.#workers.get(uid)?.values() ?? [])].filter(
+      ({ kind, target }) => knownOutcome(mirror, target.container, target.containerId, kind) === 'success',
+    );
+    return succeeded.map((worker) => worker.resume()).includes(true);
   }
 
   /** A pod on its way out is not probed for its life any more. */
@@ -119,6 +132,7 @@ export class ProbeManager implements ProbeResults {
     const workers = this.#workers.get(uid) ?? new Map<string, ProbeWorker>();
     for (const [key, worker] of workers) this.#end(workers, key, worker);
     this.#workers.delete(uid);
+    this.#mirrors.delete(uid);
   }
 
   stop(): void {

@@ -141,6 +141,15 @@ export class ProbeWorker {
     return this.#diagnosis;
   }
 
+  /** Takes over a success from before the kubelet's restart, unless a probe has failed since. Returns whether that is news. */
+  resume(): boolean {
+    if (this.#outcome === 'success' || this.counts.failure > 0) return false;
+    this.#outcome = 'success';
+    if (this.kind === 'startup') this.stop();
+    this.#options.onChange();
+    return true;
+  }
+
   stop(): void {
     this.#stopped = true;
     clearTimeout(this.#timer);

@@ -213,6 +213,8 @@ const upgradeRequired: Handler = async () => {
   throw new HttpError(400, 'Upgrade request required');
 };
 
+const onlyForGet: readonly string[] = ['pods', 'runningpods', 'containerLogs', 'logs'];
+
 function asHttpError(error: unknown): HttpError {
   if (error instanceof HttpError) return error;
   if (isRuntimeError(error, 'NotFound')) return new HttpError(404, error.details);
@@ -239,6 +241,10 @@ export async function startKubeletServer(options: ServerOptions): Promise<Kubele
       const first = url.pathname.split('/')[1] ?? '';
       const handler = Object.hasOwn(table, first) ? table[first] : undefined;
       if (handler === undefined) throw new HttpError(404, '404 page not found');
+      if (request.method !== 'GET' && onlyForGet.includes(first)) {
+        response.setHeader('Allow', 'GET');
+        throw new HttpError(405, 'Method Not Allowed');
+      }
       if (isSession(request)) {
         const revoked = followSession(access, request, response, logger);
         revoked.addEventListener('abort', () => cutResponse(response, revoked.reason));

@@ -189,3 +189,28 @@ t.test('a mirror that a user has made is deleted, also on a node without manifes
   t.equal(node.containerOf('fake'), undefined);
   t.equal((await node.inPhase('plain', 'Running')).metadata.deletionTimestamp, undefined);
 });
+
+t.test('after a restart of the kubelet, a static pod is still ready and initialized', async (t) => {
+  const probe = "{ exec: { command: ['true'] }, periodSeconds: 1 }";
+  const text = `{ apiVersion: v1, kind: Pod, metadata: { name: web }, spec: {
+    initContainers: [{ name: init, image: 'app:v1' }],
+    containers: [{ name: c, image: 'app:v1', startupProbe: ${probe}, readinessProbe: ${probe} }] } }`;
+  const node = await startHollowNode(t, {}, { manifests: { directory: t.testdir({ 'web.yaml': text }), ...codec } });
+  const init = await until(() => node.containerOf('init')?.status.startedAt && node.containerOf('init'));
+  node.exit('init', 0);
+  await until(async () => (await node.client.list(pods)).items.some(isPodReady));
+
+  const written: Pod['status'][] = [];
+  const patch = node.client.patch.bind(node.client);
+  await node.restart(async () => {
+    await node.runtime.removeContainer(init.status.id);
+    node.runtime.execSync = () => new Promise(() => {});
+    node.client.patch = (resource, name, body, options) => {
+      if (resource === pods) written.push(body.status);
+      return patch(resource, name, body, options);
+    };
+  });
+  await until(() => written.length > 0);
+  t.strictSame(new Set(written.map((status) => status.containerStatuses[0].ready)), new Set([true]));
+  t.match(written[0].initContainerStatuses, [{ state: { terminated: { exitCode: 0 } } }]);
+});

@@ -7,6 +7,7 @@ import { createWorkQueue, type WorkQueue } from '../../client/work-queue.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { uidOf } from '../container/labels.ts';
 import type { PodWorkers } from '../pods/pod-workers.ts';
+import type { ProbeManager } from '../probes/probe-manager.ts';
 import type { StatusManager } from '../status/status-manager.ts';
 import { isMirror, type ManifestReader, mirrorAnnotation } from './manifest.ts';
 import { ManifestDirectory } from './manifest-directory.ts';
@@ -24,6 +25,7 @@ export interface StaticPodsOptions extends ManifestReader {
   readonly client: ApiClient;
   readonly workers: PodWorkers;
   readonly status: StatusManager;
+  readonly probes: ProbeManager;
   /** All pods of this node in the API. */
   readonly informer: Informer<Pod>;
   /** This node as the API knows it. */
@@ -114,10 +116,15 @@ export class StaticPods {
 
   async #reconcile(key: string): Promise<void> {
     if (!this.#startPod(key)) return this.#queue.addAfter(key, endingMs);
-    const { informer, status } = this.#options;
+    const { informer, status, probes } = this.#options;
     const wanted = this.#directory.pods.get(key);
     const present = informer.lister.get(key);
-    if (wanted !== undefined && this.mirrorOf(wanted) !== undefined) return status.onMirrorPodChanged(uidOf(wanted));
+    const mirror = wanted && this.mirrorOf(wanted);
+    if (wanted !== undefined && mirror !== undefined) {
+      // A changed result makes the pod's worker report. The status from before would call the pod not ready.
+      if (!probes.resumeFrom(uidOf(wanted), mirror)) status.onMirrorPodChanged(uidOf(wanted));
+      return;
+    }
     // Another's pod of that name is not ours to delete: creation says that it is there.
     if (present !== undefined && isMirror(present)) return deleteMirror(this.#options.client, present);
     if (wanted !== undefined) {

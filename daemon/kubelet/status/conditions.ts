@@ -1,6 +1,7 @@
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import type { Container, ContainerStatus, Pod, PodCondition } from '../../apimachinery/types/core-v1.ts';
-import { type PodRuntime, readySandbox, sandboxIps } from '../pods/pod-runtime.ts';
+import { sandboxProblem } from '../pods/actions.ts';
+import type { PodRuntime } from '../pods/pod-runtime.ts';
 import type { PodPhase } from './phase.ts';
 
 type Finding = Pick<PodCondition, 'status' | 'reason' | 'message'>;
@@ -88,9 +89,8 @@ function ready({ pod, isOutOfService }: ConditionInput, containers: Finding): Fi
 }
 
 function readyToStart({ pod, runtime }: ConditionInput): Finding {
-  const sandbox = readySandbox(runtime);
-  const hasNetwork = pod.spec?.hostNetwork === true || sandboxIps(runtime).length > 0;
-  return sandbox !== undefined && hasNetwork ? yes : { status: 'False' };
+  const problem = sandboxProblem(pod, runtime);
+  return problem === undefined ? yes : no('PodSandboxNotReady', problem);
 }
 
 const mayRestartAll = ({ spec }: Pod): boolean =>
@@ -134,13 +134,13 @@ export function podConditions(input: ConditionInput, old: readonly PodCondition[
 /** There only while a pod does not have the resources that it asks for. */
 export const resizeConditions = ['PodResizePending', 'PodResizeInProgress'] as const;
 
-export type ResizeFindings = Partial<
-  Record<(typeof resizeConditions)[number], Pick<PodCondition, 'reason' | 'message'>>
->;
+type ResizeFinding = Pick<PodCondition, 'reason' | 'message' | 'observedGeneration'>;
+
+export type ResizeFindings = Partial<Record<(typeof resizeConditions)[number], ResizeFinding>>;
 
 export function resizeCondition(
   type: (typeof resizeConditions)[number],
-  finding: Pick<PodCondition, 'reason' | 'message'>,
+  finding: ResizeFinding,
   { metadata }: Pod,
   old: readonly PodCondition[] | undefined,
   now: string,

@@ -2,10 +2,10 @@ import { isConditionTrue } from '../../apimachinery/conditions.ts';
 import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { specAmounts, withOverhead } from '../../apimachinery/quota-usage.ts';
 import { formatTime } from '../../apimachinery/time.ts';
-import type { Container, ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
+import type { Container, ContainerState, ContainerStatus, Pod, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import { qosClass } from '../container/qos.ts';
 import { causeOfRestartAll } from '../pods/actions.ts';
-import { sandboxIps } from '../pods/pod-runtime.ts';
+import { newestContainer, type RuntimeContainer, sandboxIps } from '../pods/pod-runtime.ts';
 import type { Verdict } from '../pods/pod-state.ts';
 import { podConditions, type ResizeFindings, resizeCondition, resizeConditions } from './conditions.ts';
 import { containerStatus, type StatusInput } from './container-status.ts';
@@ -30,6 +30,19 @@ function hasInitialized({ pod: { spec }, old, runtime }: PodStatusInput): boolea
     old.conditions?.some(({ type, status }) => type === 'Initialized' && status === 'True') === true ||
     runtime.containers.some((one) => spec.containers.some(({ name }) => name === one.name))
   );
+}
+
+/**
+ * The end of an init container of which neither the runtime nor an earlier status knows, as in a static pod after a restart
+ * of the kubelet. A regular container in the present sandbox shows that it has succeeded.
+ */
+function impliedSuccess({ pod, runtime }: PodStatusInput, { name }: Container): ContainerState | undefined {
+  const isRegular = (one: RuntimeContainer): boolean =>
+    one.sandboxId === runtime.sandboxes[0]?.id && pod.spec.containers.some((regular) => regular.name === one.name);
+  if (newestContainer(runtime, name) !== undefined || !runtime.containers.some(isRegular)) return undefined;
+  const message = 'The container could not be located, but the pod has been initialized';
+  const never = null as unknown as string;
+  return { terminated: { exitCode: 0, reason: 'Completed', message, startedAt: never, finishedAt: never } };
 }
 
 /** As upstream: scripts that read `containerStatuses[0]` count on it. Init containers keep the order of the spec. */
@@ -58,6 +71,8 @@ export function podStatus(given: PodStatusInput): PodStatus {
     );
     // An init container that has run to its end counts as ready.
     if (!isSidecar(container)) {
+      const implied = status.state?.waiting && !input.wasRestartingAll && impliedSuccess(input, container);
+      if (implied) status.state = implied;
       status.ready = status.state?.terminated?.exitCode === 0;
       status.started = status.state?.running !== undefined && status.started === true;
     }

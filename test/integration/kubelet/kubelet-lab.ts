@@ -188,9 +188,13 @@ export class KubeletLab {
     };
   }
 
-  /** GET on the kubelet's HTTPS API with the API server's certificate, or with none. */
-  async fetch(path: string, anonymous = false): Promise<{ code: number; body: string }> {
-    const sent = request({ ...this.#options(path), ...(anonymous && { cert: undefined, key: undefined }) }).end();
+  /** A request to the kubelet's HTTPS API with the API server's certificate, or with none. */
+  async fetch(path: string, anonymous = false, method = 'GET'): Promise<{ code: number; body: string }> {
+    const sent = request({
+      ...this.#options(path),
+      method,
+      ...(anonymous && { cert: undefined, key: undefined }),
+    }).end();
     const [response] = await once(sent, 'response');
     return { code: response.statusCode, body: await text(response) };
   }

@@ -192,6 +192,8 @@ if (inPrivateNetwork(t, import.meta.url)) {
     t.match(await logs('crasher', '?previous=true&tailLines=1'), 'line 5\n');
     t.match(await lab.fetch('/containerLogs/default/crasher/none'), { code: 404 });
     t.match(await lab.fetch('/containerLogs/default/none/c'), { code: 404 });
+    for (const path of ['/pods', '/logs/', '/containerLogs/default/crasher/c'])
+      t.match(await lab.fetch(path, false, 'POST'), { code: 405 }, path);
     await lab.create('shell', script('sleep 1000'));
     await lab.until('shell', ready);
     const output = await lab.webSocket('/exec/default/shell/c?command=echo&command=hello&output=1&error=1', (bytes) =>

@@ -7,6 +7,10 @@ import type { KnownDifference } from '../known-differences.ts';
 const newer: readonly KnownDifference[] = [
   { why: 'values in an env file are quoted', line: /\.FROM_FILE is "in a file", not "'in a file'"$/ },
   { why: "a pod's CPU weight on cgroup v2 follows runc's newer curve", line: /^cgroup\.cpu\.weight is / },
+  {
+    why: 'a pod without a sandbox says so',
+    line: /^status\.conditions\.PodReadyToStartContainers\.(reason|message) is ".*", not undefined$/,
+  },
   { why: 'a resize has more events', line: /^events\.Resize(Started|Infeasible) pod is "\w+", not undefined$/ },
   {
     why: 'the status has the resources of the pod as a whole',
