@@ -37,7 +37,7 @@ const newFields: Readonly<Record<string, readonly string[]>> = {
   'resource.v1.ResourceSliceSpec': ['skipNodeOperations'],
 };
 
-/** Values that say what 0.6.0 does anyway. The first is a default, which every new pod with a probe gets. */
+/** Values that say what 0.6.0 does anyway. A pod that is imported from 1.38 has the first as a default. */
 const oldValues: Readonly<Record<string, unknown>> = {
   'core.v1.HTTPGetAction.protocol': 'HTTP1',
   'core.v1.GRPCAction.mode': 'Plaintext',
