@@ -130,7 +130,8 @@ export class ChartSync {
       // A failure stays in view while it is retried.
       if (!isConditionTrue(this.#chart.status?.conditions, 'Failed'))
         await this.report('Installing', 'the release is being deployed');
-      if (waitMs > 0 || pauseMs > 0) return Math.max(waitMs, pauseMs);
+      if (waitMs > 0) return waitMs;
+      if (pauseMs > 0) return pauseMs;
       if (await attempts.blocked?.stillHolds(this.#client, this.#chart)) throw attempts.blocked;
       const target = { chart: this.#chart, spec: { ...this.spec, ...(fallsBack && clientSide) }, release };
       await deployRelease(this.#context, target, history, values, hash).catch(async (error: unknown) => {
