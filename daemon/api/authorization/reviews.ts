@@ -68,8 +68,11 @@ interface AccessSpec {
 function validateReview({ kind = '', metadata, spec }: SubjectAccessReview, namespace?: string): void {
   const errors: Errors = [];
   const { resourceAttributes: wanted, nonResourceAttributes: path } = spec;
-  if ((wanted === undefined) === (path === undefined))
-    invalidField(errors, 'spec', path, 'exactly one of nonResourceAttributes or resourceAttributes must be specified');
+  const choices = '`resourceAttributes`, `nonResourceAttributes`';
+  if (!wanted && !path) invalidField(errors, 'spec', '', `must specify one of: ${choices}`);
+  if (wanted && path) {
+    invalidField(errors, 'spec', '{resourceAttributes, nonResourceAttributes}', `must specify exactly one of: ${choices}`);
+  }
   if (!kind.startsWith('Self') && !spec.user && !spec.groups)
     invalidField(errors, 'spec.user', '', 'at least one of user or group must be specified');
   if (Object.keys(metadata).some((name) => name !== 'namespace' && name !== 'managedFields')) {

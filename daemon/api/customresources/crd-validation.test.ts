@@ -44,7 +44,7 @@ t.test('rules are checked against the types of the schema', async (t) => {
     'x-kubernetes-validations[1].rule: Invalid value: cel expression must evaluate to a bool',
     "x-kubernetes-validations[2].rule: Invalid value: compilation failed: ERROR: <input>:1:11: found no matching overload for '_+_' applied to '(string, int)'\n | self.text + 1 == \"a\"\n | ..........^",
     "x-kubernetes-validations[3].rule: Invalid value: compilation failed: ERROR: <input>:1:6: Syntax error: mismatched input '<EOF>' expecting {'[', '{', '(', ')', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}\n | size(\n | .....^",
-    "x-kubernetes-validations[4].rule: Invalid value: compilation failed: ERROR: <input>:1:1: undeclared reference to 'other' (in container '')\n | other\n | ^",
+    "x-kubernetes-validations[4].rule: Invalid value: compilation failed: ERROR: <input>:1:1: undeclared reference to 'other'\n | other\n | ^",
   ]);
   const [whole = ''] = problemsOf(definition({ ...rules('self.text'), properties: {} }));
   t.match(

@@ -146,7 +146,6 @@ export const smallGroupRows: readonly ResourceDescriptor[] = [
   }),
   defineResource(deviceclasses, { returnsDeleted: true, hasGeneration: true, defaults: defaultDeviceClass }),
   defineResource(devicetaintrules, {
-    returnsDeleted: true,
     hasGeneration: true,
     allowUnconditionalUpdate: false,
     defaults: defaultDeviceTaintRule,

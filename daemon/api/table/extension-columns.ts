@@ -5,7 +5,24 @@ import { ageColumn, createdAtColumn, nameColumn, text } from './column.ts';
 
 export const customResourceDefinitionColumns: readonly Column<CustomResourceDefinition>[] = [
   nameColumn,
+  text('Scope', ({ spec }) => spec?.scope ?? ''),
+  text('Versions', ({ spec }) =>
+    (spec?.versions ?? [])
+      .filter(({ served }) => served)
+      .map(({ name, storage }) => (storage ? `${name}(storage)` : name))
+      .sort()
+      .join(),
+  ),
   createdAtColumn,
+  text('Group', ({ spec }) => spec?.group ?? '', true),
+  text('Kind', ({ spec }) => spec?.names?.kind ?? '', true),
+  text('ShortNames', ({ spec }) => spec?.names?.shortNames?.join() ?? '', true),
+  {
+    name: 'Established',
+    type: 'boolean',
+    priority: 1,
+    cell: ({ status }) => (status?.conditions ?? []).some((one) => one.type === 'Established' && one.status === 'True'),
+  },
 ];
 
 export const apiServiceColumns: readonly Column<APIService>[] = [

@@ -80,7 +80,7 @@ t.test('what does not compile is told with its place', async (t) => {
   };
   t.equal(
     failure('self.a && other'),
-    "ERROR: <input>:1:11: undeclared reference to 'other' (in container '')\n | self.a && other\n | ..........^",
+    "ERROR: <input>:1:11: undeclared reference to 'other'\n | self.a && other\n | ..........^",
   );
   t.match(failure('self.'), /^ERROR: <input>:1:/);
   t.match(failure('has(self)'), 'ERROR: <input>:1:5: invalid argument to has() macro');

@@ -37,11 +37,8 @@ const table: readonly (readonly [string, string])[] = [
   ['self.count == self.part', `1:12: ${noOverload('_==_', '(int, double)')}`],
   ['self.more.much', "1:5: undefined field 'more'"],
   ['self.text.much', "1:10: type 'string' does not support field selection"],
-  [
-    'one && self.text',
-    "1:1: undeclared reference to 'one' (in container '') | 1:12: expected type 'bool' but found 'string'",
-  ],
-  ['self.names.all(x, x.much())', "1:25: undeclared reference to 'much' (in container '')"],
+  ['one && self.text', "1:1: undeclared reference to 'one' | 1:12: expected type 'bool' but found 'string'"],
+  ['self.names.all(x, x.much())', "1:25: undeclared reference to 'much'"],
   ['self.text.startsWith(1)', `1:21: ${noOverload('startsWith', 'string.(int)')}`],
   ['self.names.exists_one(x, x)', `1:22: ${noOverload('_?_:_', '(string, int, int)')}`],
   [

@@ -83,7 +83,7 @@ class Check {
   }
 
   #undeclared(node: Expression, name: string): CelType {
-    return this.#refuse(node, `undeclared reference to '${name}' (in container '')`);
+    return this.#refuse(node, `undeclared reference to '${name}'`);
   }
 
   #expect(node: Expression, wanted: CelType, found: CelType): boolean {

@@ -1,6 +1,5 @@
 import type { Answer } from '../../../daemon/api/testing/http.ts';
 import { isObject } from '../../../daemon/apimachinery/json-value.ts';
-import { rewordings } from './known-differences.ts';
 
 /** What two servers cannot agree on, as it comes from chance, the clock or the count of their writes. */
 const accidents: readonly (readonly [RegExp, string])[] = [
@@ -18,7 +17,7 @@ const accidents: readonly (readonly [RegExp, string])[] = [
 ];
 
 const settled = (text: string) =>
-  [...accidents, ...rewordings].reduce((result, [pattern, mark]) => result.replace(pattern, mark), text);
+  accidents.reduce((result, [pattern, mark]) => result.replace(pattern, mark), text);
 
 /** A line for each value that differs. */
 export function valueDifferences(ours: unknown, theirs: unknown, path = ''): string[] {

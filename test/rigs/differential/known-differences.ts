@@ -1,11 +1,3 @@
-/** Words of 1.34, and those of 1.36 for them. */
-export const rewordings: readonly (readonly [RegExp, string])[] = [
-  [/must be no more than (\d+) characters/g, 'must be no more than $1 bytes'],
-  [/admissionregistration\.k8s\.io\/v1beta1/g, 'admissionregistration.k8s.io/v1'],
-  [/a qualified name must/g, 'a valid label key must'],
-  [/Invalid value: \\"(object|array)\\": failed rule/g, 'Invalid value: failed rule'],
-];
-
 /** A difference that does not fail a run: one in a `line` of the report, for a request with such a `title`. */
 export interface KnownDifference {
   readonly why: string;
@@ -18,26 +10,9 @@ const any = /^/;
 const otherWords = /^(extra|missing) cause (?!500 Internal)/;
 const managers = /\.metadata\.managedFields/;
 
-/** Balsa follows sources that are newer than the program it is compared with. */
+/** Differences from 1.34 in the parts that have not been compared with 1.38 yet: `BALSA_SHOW_KNOWN=newer` shows which remain. */
 const newer: readonly KnownDifference[] = [
-  {
-    why: 'fields, kinds and required fields',
-    title: /^\/openapi|^\/apis(\/admissionreg|$)/,
-    line: /^\S+ is \{.*, not undefined$|\.required is|\.enum is \[|list-type is undefined/,
-  },
-  { why: 'shards of lists', title: /openapi|^publication/, line: /\.shardSelector is/ },
-  {
-    why: 'pods with a user namespace may unmask /proc',
-    title: /^standards/,
-    line: /^missing warning .*baseline:latest\S+ procMount/,
-  },
-  { why: 'words for a review without attributes', line: /exactly one of nonResourceAttributes|in combination with/ },
-  {
-    why: "a pod's own requests are completed after those of its containers",
-    title: /^quotas: .*resources: \{limits/,
-    line: /maximum cpu usage per Pod/,
-  },
-  { why: 'stored versions', line: /storageVersionHash/ },
+  { why: 'shards of lists', title: /^publication/, line: /\.shardSelector is/ },
   { why: 'rules for restarting containers', title: /restartPolicyRules/, line: any },
   { why: 'resizing whole pods', title: /^update\/resize .*spec\.resources/, line: any },
   {
@@ -52,11 +27,6 @@ const newer: readonly KnownDifference[] = [
     line: /^\.(columnDefinitions|rows)/,
   },
   {
-    why: 'the generation that a binding has seen',
-    title: /^(pods|watches):/,
-    line: /conditions\[\d\]\.observedGeneration/,
-  },
-  {
     why: 'words for missing values',
     line: /^\w+ cause \S*(maxReplicas:|(spec|limitResponse)\.type: (Required|Unsupported value: "": .*"(Exempt|Queue)")|(river|rivers\[\d\]\.name|attacher): Invalid value: "")/,
   },
@@ -68,27 +38,11 @@ const newer: readonly KnownDifference[] = [
     line: managers,
   },
   {
-    why: "CEL's list extension may be used in new expressions",
-    title: /^expressions: .*(sort|reverse\(\)\.|lists\.)/,
-    line: /x-kubernetes-validations|^missing cause/,
-  },
-  {
-    why: 'a rule that fails shows the value, not its type',
-    title: /^definitions: .*\$rules/,
-    line: /\.default: (Invalid value: (1|"integer"): |Duplicate value)/,
-  },
-  { why: 'integers of custom resources have a size', line: /Checked value must be of type integer/ },
-  { why: 'impersonation without a user is a bad request', line: /without impersonating/ },
-  {
     why: 'the version in the Status of a deletion, a binding or an eviction',
     title: /DELETE|binding|eviction/,
     line: /^(\S+responseObject)?\.metadata\.resourceVersion is "<any>", not undefined$/,
   },
   { why: 'a Status for an unknown path', line: /^extra cause 404 404 page not found$/ },
-  { why: 'a get with a bad version is invalid', line: /cause (500 )?resourceVersion: Invalid value: "a"/ },
-  { why: 'words for minimums', line: /^extra cause \S+ Too (short|few):|in body should (be|have) at least/ },
-  { why: 'an empty overhead is admitted', line: /missing cause 403 .*Pod Overhead set without/ },
-  { why: 'a range of a negative size fails', line: /lists\.range: size must be non-negative/ },
 ];
 
 /** Balsa is meant to differ. */
@@ -166,6 +120,13 @@ const meant: readonly KnownDifference[] = [
     why: 'a list that the schema requires is empty, not null',
     line: /\.(limits|\w*[rR]ules|drivers) is \[\], not null/,
   },
+  {
+    why: "a binding's condition says which generation it has seen",
+    title: /^(pods|watches):/,
+    line: /conditions\[\d\]\.observedGeneration is 1, not undefined/,
+  },
+  { why: 'a change of the UID shows the value', line: /^\w+ cause metadata\.uid: .*field is immutable$/ },
+  { why: 'a refused impersonation shows no Go struct', line: /without impersonating/ },
   { why: 'an ID token must name somebody', title: /^tokens: .*an empty name/, line: any },
   { why: 'a webhook that fails is named', title: /^delegation: .*broken/, line: /status 400.*unknown reason/ },
   { why: 'a path is passed on as it came', title: /^aggregation: a read/, line: /a%2Fb/ },
@@ -236,16 +197,39 @@ const left: readonly KnownDifference[] = [
     title: /^\/openapi/,
     line: /(DeleteOptions|WatchEvent)\S+kind is undefined/,
   },
-  {
-    why: 'permissions for features that Balsa lacks',
-    line: /^missing permission \S+ \S*devicetaintrules/,
-  },
+  { why: 'permissions for paths that Balsa lacks', line: /^missing permission \S+ \/\/(flagz|statusz) / },
   {
     why: 'of faults in the syntax of CEL the first is told, and texts that a function cannot read in fewer words',
     title:
       /^expressions: .*(self\.i = |& self\.b$|"a" 1|\(,\)|== "(a|\\d")$|#|`|find\("\(|"1\.2\.[x3]"\)\.\w+\(\) == \d$|authorizer)/,
     line: otherWords,
   },
+  {
+    why: "a denial does not begin with its authorizer's name",
+    title: /^(access|escapes): .* (as:v|\$node|\{spec: \{user: v)/,
+    line: /^\w+ cause 403 .*User ".*" cannot |^\.status\.reason is "(.*)", not "rbac: \1"$/,
+  },
+  {
+    why: 'a Secret that an account may not mount is refused in the words of 1.36',
+    line: /^\w+ cause 403 .* does not reference (that secret|them)$/,
+  },
+  { why: 'CEL suggests no similar name', title: /math\.abs|Object\{\} ==/, line: /^\w+ cause .*undeclared reference/ },
+  {
+    why: 'some rules that both refuse have a lower estimated cost',
+    title: /^expressions: /,
+    line: /^\w+ cause .*estimated rule cost.* exceeds budget by factor/,
+  },
+  {
+    why: 'both refuse, and the original adds that a number does not fit its format, or that a deletion cannot be set',
+    title: /^definitions: |^corners: .*apiservices/,
+    line: /^missing cause .*(value must be of type|deletionTimestamp: .*immutable)/,
+  },
+  {
+    why: 'OpenAPI gives elements a default, and lacks the newer unions',
+    title: /^\/openapi/,
+    line: /(items|additionalProperties)\.default is .*, not undefined$|x-kubernetes-unions\S* is undefined/,
+  },
+  { why: 'the hashes of some stored versions', line: /storageVersionHash/ },
   {
     why: 'why a token is refused is said in other words',
     title: /^tokens: .*(forged|odd|not valid yet|in words)/,
