@@ -104,6 +104,7 @@ const viewRules: readonly PolicyRule[] = [
   rule('policy', ['poddisruptionbudgets', 'poddisruptionbudgets/status'], read),
   rule('networking.k8s.io', ['ingresses', 'ingresses/status', 'networkpolicies'], read),
   rule('resource.k8s.io', ['resourceclaims', 'resourceclaims/status', 'resourceclaimtemplates'], read),
+  rule('events.k8s.io', ['events'], read),
 ];
 
 const editRules: readonly PolicyRule[] = [
@@ -127,6 +128,7 @@ const editRules: readonly PolicyRule[] = [
     write,
   ),
   rule('', ['serviceaccounts/token'], ['create']),
+  rule('events.k8s.io', ['events'], write),
   rule(
     'apps',
     [

@@ -71,7 +71,12 @@ function validateReview({ kind = '', metadata, spec }: SubjectAccessReview, name
   const choices = '`resourceAttributes`, `nonResourceAttributes`';
   if (!wanted && !path) invalidField(errors, 'spec', '', `must specify one of: ${choices}`);
   if (wanted && path) {
-    invalidField(errors, 'spec', '{resourceAttributes, nonResourceAttributes}', `must specify exactly one of: ${choices}`);
+    invalidField(
+      errors,
+      'spec',
+      '{resourceAttributes, nonResourceAttributes}',
+      `must specify exactly one of: ${choices}`,
+    );
   }
   if (!kind.startsWith('Self') && !spec.user && !spec.groups)
     invalidField(errors, 'spec.user', '', 'at least one of user or group must be specified');

@@ -16,8 +16,7 @@ const accidents: readonly (readonly [RegExp, string])[] = [
   [/127\.0\.0\.1:\d+/g, '<loopback>'],
 ];
 
-const settled = (text: string) =>
-  accidents.reduce((result, [pattern, mark]) => result.replace(pattern, mark), text);
+const settled = (text: string) => accidents.reduce((result, [pattern, mark]) => result.replace(pattern, mark), text);
 
 /** A line for each value that differs. */
 export function valueDifferences(ours: unknown, theirs: unknown, path = ''): string[] {

@@ -213,7 +213,11 @@ const left: readonly KnownDifference[] = [
     why: 'a Secret that an account may not mount is refused in the words of 1.36',
     line: /^\w+ cause 403 .* does not reference (that secret|them)$/,
   },
-  { why: 'CEL suggests no similar name', title: /math\.abs|Object\{\} ==/, line: /^\w+ cause .*undeclared reference/ },
+  {
+    why: 'CEL suggests no similar name',
+    title: /math\.abs|cel\.bind|Object\{\} ==/,
+    line: /^\w+ cause .*undeclared reference/,
+  },
   {
     why: 'some rules that both refuse have a lower estimated cost',
     title: /^expressions: /,
