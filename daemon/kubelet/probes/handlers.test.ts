@@ -3,11 +3,13 @@ import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
-import { Server as GrpcServer } from '@grpc/grpc-js';
+import { promisify } from 'node:util';
+import { Server as GrpcServer, ServerCredentials } from '@grpc/grpc-js';
 import t from 'tap';
 import { RuntimeError } from '../../host/runtime-error.ts';
 import { listenOnLoopback } from '../../lib/testing/listen.ts';
 import { temporaryDirectory } from '../../lib/testing/temporary-directory.ts';
+import { createCa, issue } from '../../transport/tls/certificate.ts';
 import { HollowRuntime } from '../hollow/hollow-runtime.ts';
 import { connectRuntime } from '../runtime/cri.ts';
 import { listenGrpc } from '../testing/grpc-server.ts';
@@ -107,18 +109,78 @@ t.test('grpc', async (t) => {
   };
   server.register('/grpc.health.v1.Health/Check', check, bytes, bytes, 'unary');
   const port = await listenGrpc(server, '127.0.0.1:0');
-  t.match(await probeGrpc('127.0.0.1', port, 'well', 30_000), { outcome: 'success' });
+  t.match(await probeGrpc({ port, service: 'well' }, '127.0.0.1', 30_000), { outcome: 'success' });
   t.equal(asked, 'well');
-  t.strictSame(await probeGrpc('127.0.0.1', port, '', 30_000), {
+  t.strictSame(await probeGrpc({ port, service: '' }, '127.0.0.1', 30_000), {
     outcome: 'failure',
     output: 'service unhealthy (responded with "NOT_SERVING")',
     failure: { kind: 'not-serving' },
   });
   server.forceShutdown();
-  t.match(await probeGrpc('127.0.0.1', port, '', 100), {
+  t.match(await probeGrpc({ port, service: '' }, '127.0.0.1', 100), {
     outcome: 'failure',
     output: /^timeout: failed to connect service/,
   });
+});
+
+t.test('grpc with TLS, whoever has signed the certificate', async (t) => {
+  const server = new GrpcServer();
+  t.teardown(() => server.forceShutdown());
+  const bytes = (value: Buffer) => value;
+  server.register(
+    '/grpc.health.v1.Health/Check',
+    (_, answer) => answer(null, Buffer.from([0x08, 1])),
+    bytes,
+    bytes,
+    'unary',
+  );
+  const ca = await createCa('test', new Date());
+  const { cert, key } = await issue(
+    ca,
+    { commonName: 'x', names: ['x.test'], usages: ['server'], days: 1 },
+    new Date(),
+  );
+  const credentials = ServerCredentials.createSsl(null, [
+    { cert_chain: Buffer.from(cert), private_key: Buffer.from(key) },
+  ]);
+  const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', credentials);
+  const plainPort = await listenGrpc(server, '127.0.0.1:0');
+  const outcome = async ({ grpc }) => (await probeGrpc(grpc, '127.0.0.1', 30_000)).outcome;
+  t.equal(await outcome({ grpc: { port, mode: 'TLS' } }), 'success');
+  t.equal(await outcome({ grpc: { port, mode: 'Plaintext' } }), 'failure');
+  t.equal(await outcome({ grpc: { port: plainPort, mode: 'TLS' } }), 'failure');
+});
+
+t.test('http/2 without TLS', async (t) => {
+  const server = createHttp2Server(({ url, headers, stream }, response) => {
+    if (url === '/hang') return;
+    if (url === '/cut') return stream.session.destroy();
+    if (url === '/endless') return response.write('x'.repeat(100_000));
+    response.writeHead({ '/ok?a=1': 200, '/there': 302 }[url] ?? 503, { location: '/ok?a=1' });
+    response.end(`${headers[':authority']} ${headers['user-agent']} ${headers['x-own']}`);
+  });
+  const port = await listenOnLoopback(server);
+  t.teardown(() => server.close());
+  const httpHeaders = [
+    { name: 'X-Own', value: 'y' },
+    { name: 'Host', value: 'app.test' },
+  ];
+  const livenessProbe = { httpGet: { port, protocol: 'HTTP2', httpHeaders } };
+  const probe = (more: object, timeoutMs = 30_000) =>
+    probeHttp({ ...livenessProbe.httpGet, ...more }, container, '127.0.0.1', timeoutMs);
+  for (const path of ['/ok?a=1', '/there'])
+    t.strictSame(await probe({ path }), { outcome: 'success', output: 'app.test kube-probe/1.38 y' });
+  t.match(await probe({ path: '/no' }), { failure: { kind: 'status', code: 503 } });
+  t.match(await probe({ path: '/hang' }, 50), { failure: { kind: 'timeout' } });
+  t.match(await probe({ path: '/cut' }), { failure: { kind: 'connection' } });
+  t.equal((await probe({ path: '/endless' })).output.length, 10 * 1024);
+  t.match(await probe({ path: '/ok?a=1', protocol: 'HTTP1' }), { outcome: 'failure' });
+
+  const old = createServer((_, response) => response.end());
+  const oldPort = await listenOnLoopback(old);
+  t.match(await probe({ port: oldPort }), { outcome: 'failure' }, 'it does not fall back to HTTP/1');
+  await new Promise((resolve) => old.close(resolve));
+  t.match(await probe({ port: oldPort }), { output: /connect: connection refused$/, failure: { kind: 'refused' } });
 });
 
 t.test('an exec probe waits for the runtime only a little longer than its timeout', async (t) => {

@@ -1,9 +1,9 @@
 import type { OutgoingHttpHeaders, RequestOptions } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import { connect } from 'node:net';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
-import type { Container, HTTPGetAction } from '../../apimachinery/types/core-v1.ts';
+import type { Container, GRPCAction, HTTPGetAction } from '../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../apimachinery/types/intstr.ts';
 import { isRuntimeError } from '../../host/runtime-error.ts';
 import { errorMessage } from '../../lib/errors.ts';
@@ -13,6 +13,7 @@ import { GrpcSession } from '../../transport/grpc/client.ts';
 import { GrpcError, grpcStatus } from '../../transport/grpc/status.ts';
 import { openRequest, targetOf } from '../../transport/http/client.ts';
 import type { ContainerRuntime } from '../runtime/runtime.ts';
+import { type HttpAnswer, maxOutputBytes, timeoutError } from './http-answer.ts';
 
 export type ProbeFailure =
   | { readonly kind: 'unknown-port' | 'refused' | 'connection' | 'timeout' | 'protocol' | 'not-serving' | 'not-run' }
@@ -39,7 +40,6 @@ export function failureOf(error: unknown): ProbeFailure {
   return cause instanceof Error ? failureOf(cause) : { kind: 'connection' };
 }
 
-const maxOutputBytes = 10 * 1024;
 const maxRedirects = 10;
 const success = (output = ''): Finding => ({ outcome: 'success', output });
 const failure = (output: string, how: ProbeFailure): Finding => ({ outcome: 'failure', output, failure: how });
@@ -87,23 +87,30 @@ function httpGetUrl(action: HTTPGetAction, container: Container, podIp: string):
   return new URL(`${scheme}://${hostPort(host, port)}${path.startsWith('/') ? path : `/${path}`}`);
 }
 
-export interface HttpAnswer {
-  readonly status: number;
-  readonly body: string;
-  readonly location: string | undefined;
-}
-
+let secureContext: SecureContext | undefined;
 let httpsAgent: HttpsAgent | undefined;
 
-/** A new connection for each request. HTTPS requests share one TLS context, which costs more to make than a handshake. */
+/** A probe does not check the container's identity. All probes share one TLS context, which costs more to make than a handshake. */
+function unverifiedTls(): { secureContext: SecureContext; rejectUnauthorized: false } {
+  secureContext ??= createSecureContext({ ca: [] });
+  return { secureContext, rejectUnauthorized: false };
+}
+
+/** A new connection for each request. */
 function connectionOptions(url: URL, host: string, port: number): RequestOptions {
   if (url.protocol !== 'https:') return { createConnection: () => connect(port, host) };
-  httpsAgent ??= new HttpsAgent({
-    secureContext: createSecureContext({ ca: [] }),
-    maxCachedSessions: 0,
-    rejectUnauthorized: false, // A probe does not check the container's identity.
-  });
+  httpsAgent ??= new HttpsAgent({ ...unverifiedTls(), maxCachedSessions: 0 });
   return { agent: httpsAgent };
+}
+
+function getError(url: URL, error: Error): Error {
+  const { host, port } = targetOf(url);
+  return new Error(`Get "${url.href}": ${dialError(error, hostPort(host, port))}`, { cause: error });
+}
+
+async function getH2c(url: URL, headers: OutgoingHttpHeaders, timeoutMs: number): Promise<HttpAnswer> {
+  const { getHttp2 } = await import('./http2-get.ts');
+  return getHttp2(url, headers, timeoutMs).catch((error: Error) => Promise.reject(getError(url, error)));
 }
 
 function get(url: URL, headers: OutgoingHttpHeaders, timeoutMs: number): Promise<HttpAnswer> {
@@ -137,13 +144,10 @@ function get(url: URL, headers: OutgoingHttpHeaders, timeoutMs: number): Promise
       response.on('end', done);
       response.on('error', reject);
     });
-    const cancelTimeout = runningTimeout(timeoutMs, () => {
-      const message = 'context deadline exceeded (Client.Timeout exceeded while awaiting headers)';
-      request.destroy(new Error(message, { cause: Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' }) }));
-    });
+    const cancelTimeout = runningTimeout(timeoutMs, () => request.destroy(timeoutError()));
     request.on('error', (error: NodeJS.ErrnoException) => {
       cancelTimeout();
-      reject(new Error(`Get "${url.href}": ${dialError(error, hostPort(host, port))}`, { cause: error }));
+      reject(getError(url, error));
     });
     request.end();
   });
@@ -178,7 +182,8 @@ export async function httpGet(
   let url = httpGetUrl(action, container, podIp);
   const headers = requestHeaders(action, userAgent);
   for (let hops = 0; ; hops++) {
-    const answer = await get(url, headers, timeoutMs);
+    const isH2c = action.protocol === 'HTTP2' && url.protocol === 'http:';
+    const answer = await (isH2c ? getH2c : get)(url, headers, timeoutMs);
     if (answer.status < 300 || answer.status >= 400 || answer.location === undefined) return answer;
     const next = new URL(answer.location, url);
     if (next.hostname !== url.hostname) return answer;
@@ -240,10 +245,15 @@ const servingStatus = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 const healthCheck = '/grpc.health.v1.Health/Check';
 
 /** grpc.health.v1.Health/Check; its two messages have one field each. */
-export async function probeGrpc(host: string, port: number, service: string, timeoutMs: number): Promise<Finding> {
+export async function probeGrpc(
+  { port, service, mode }: GRPCAction,
+  host: string,
+  timeoutMs: number,
+): Promise<Finding> {
   const address = hostPort(host, port);
-  const request = service === '' ? Buffer.alloc(0) : new BinaryWriter().uint32(0x0a).string(service).finish();
-  const session = new GrpcSession({ url: `http://${address}`, isThirdParty: true, maxResponseBytes: maxOutputBytes });
+  const request = service ? new BinaryWriter().uint32(0x0a).string(service).finish() : Buffer.alloc(0);
+  const url = `${mode === 'TLS' ? 'https' : 'http'}://${address}`;
+  const session = new GrpcSession({ url, tls: unverifiedTls, isThirdParty: true, maxResponseBytes: maxOutputBytes });
   try {
     const response = await session.call(healthCheck, request, timeoutMs);
     const status = response[0] === 0x08 ? (response[1] ?? 0) : 0;

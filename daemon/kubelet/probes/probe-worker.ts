@@ -76,8 +76,7 @@ async function probeOnce(options: ProbeWorkerOptions): Promise<Finding> {
     const { host, port } = probe.tcpSocket;
     return probeTcp(hostOf(host, podIp), resolvePort(port, container), seconds * 1000);
   }
-  if (probe.grpc !== undefined)
-    return probeGrpc(hostOf('', podIp), probe.grpc.port, probe.grpc.service ?? '', seconds * 1000);
+  if (probe.grpc !== undefined) return probeGrpc(probe.grpc, hostOf('', podIp), seconds * 1000);
   throw new Error(`missing probe handler for ${target.pod.metadata?.name}:${container.name}`);
 }
 

@@ -1,6 +1,6 @@
 import { isIP, connect as netConnect, type Socket } from 'node:net';
 import { unescape as percentDecode } from 'node:querystring';
-import { connect as tlsConnect } from 'node:tls';
+import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';
 import { errorMessage } from '../../lib/errors.ts';
 import { every } from '../../lib/periodic.ts';
 import { runningTimeout } from '../../lib/running-timeout.ts';
@@ -23,7 +23,9 @@ export interface GrpcSessionOptions {
   /** An open connection to use instead of making any. */
   readonly socket?: Socket;
   /** Read for each new connection. */
-  readonly tls?: (() => { readonly cert: string; readonly key: string; readonly ca: string } | undefined) | undefined;
+  readonly tls?:
+    | (() => Pick<ConnectionOptions, 'cert' | 'key' | 'ca' | 'secureContext' | 'rejectUnauthorized'> | undefined)
+    | undefined;
   /** Sent along with every call. */
   readonly headers?: Readonly<Record<string, string>>;
   /**
