@@ -217,6 +217,13 @@ function frees(pod: Pod, old: Pod): boolean {
 /** Heartbeats change nodes all the time; these are the changes that scheduling knows of. */
 function schedulesOtherwise(node: Node, old: Node): boolean {
   const view = ({ metadata, spec, status }: Node): string =>
-    JSON.stringify([metadata.labels, spec?.taints, spec?.unschedulable, status?.allocatable]);
+    JSON.stringify([
+      metadata.labels,
+      spec?.taints,
+      spec?.unschedulable,
+      status?.allocatable,
+      status?.declaredFeatures,
+      status?.nodeInfo?.kubeletVersion,
+    ]);
   return view(node) !== view(old) || nodeLossOf(node) !== nodeLossOf(old);
 }

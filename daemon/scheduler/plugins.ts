@@ -1,4 +1,5 @@
 import type { SchedulerPlugin } from './plugin.ts';
+import { nodeDeclaredFeatures } from './plugins/declared-features.ts';
 import { dynamicResources } from './plugins/dynamic-resources.ts';
 import { imageLocality } from './plugins/image-locality.ts';
 import { interPodAffinity } from './plugins/inter-pod-affinity.ts';
@@ -29,6 +30,7 @@ export const defaultPlugins: readonly SchedulerPlugin[] = [
   podTopologySpread,
   interPodAffinity,
   dynamicResources,
+  nodeDeclaredFeatures,
   typescriptPlugins,
   nodeResourcesBalancedAllocation,
   imageLocality,

@@ -86,6 +86,26 @@ t.test('a pod gets a node, and an event says so', async (t) => {
   t.equal(await cluster.nodeOf('other'), undefined, 'left to its own scheduler');
 });
 
+t.test('a pod with a new field waits until a node is upgraded', async (t) => {
+  const volumes = [{ name: 'v', emptyDir: { mode: 0o700 } }];
+  const cluster = await setUp(t, { nodes: [node('n1')] });
+  const runs = (kubeletVersion: string) =>
+    cluster.client.patch(
+      nodes,
+      { name: 'n1' },
+      { status: { nodeInfo: { kubeletVersion } } },
+      { type: 'merge', subresource: 'status' },
+    );
+  await runs('v1.36.0');
+  await cluster.settle();
+  await cluster.client.create(pods, pendingPod('a', { volumes }));
+  t.match(await cluster.why('a'), "1 node(s) didn't match Pod's required features");
+  await runs('v1.38.0');
+  await cluster.settle();
+  await cluster.clock.advance(10_000);
+  t.equal(await cluster.nodeOf('a'), 'n1');
+});
+
 t.test('why a pod has no node is told in its condition and an event', async (t) => {
   const cluster = await setUp(t, {
     nodes: [node('n1')],

@@ -15,6 +15,7 @@ import {
 } from './certificates.ts';
 import { claimStatusAccess } from './claim-status-access.ts';
 import { refuseTerminating } from './custom-resource-definitions.ts';
+import { declaredFeatureValidator } from './declared-features.ts';
 import { defaultIngressClass, defaultStorageClass } from './default-classes.ts';
 import { defaultServiceAccountToken } from './default-service-account-token.ts';
 import { defaultTolerationSeconds, type TolerationSeconds } from './default-tolerations.ts';
@@ -138,6 +139,7 @@ export function defaultPlugins({
     ...optional(denyServiceExternalIps),
     serviceAddressAccess(authorizer),
     topologyLabels(registry),
+    declaredFeatureValidator(registry),
     podResizeValidator(registry),
     refuseTerminating(customResources),
     rbacEscalation(rbac, authorizer),

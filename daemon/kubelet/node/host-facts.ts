@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { arch, cpus, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { NodeSystemInfo } from '../../apimachinery/types/core-v1.ts';
+import { isInUserNamespace } from '../../lib/id-maps.ts';
 
 const goArchitectures: Readonly<Record<string, string>> = {
   x64: 'amd64',
@@ -86,5 +87,6 @@ export function systemInfo(containerRuntimeVersion: string, version: string): No
     kubeProxyVersion: '',
     operatingSystem: 'linux',
     architecture: architecture(),
+    runningInUserNamespace: isInUserNamespace(),
   };
 }

@@ -5,6 +5,7 @@ import {
   failuresIn,
 } from '../../apimachinery/balsa/component-report.ts';
 import { equalJson } from '../../apimachinery/json-value.ts';
+import { declaredFeatures } from '../../apimachinery/node-features.ts';
 import { parseQuantity } from '../../apimachinery/quantity.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type {
@@ -153,6 +154,7 @@ export function nodeStatus(facts: NodeFacts, old: NodeStatus, now: Date = new Da
     daemonEndpoints: { kubeletEndpoint: { Port: facts.port } },
     nodeInfo: facts.info,
     images: nodeImages(facts.images),
+    declaredFeatures: [...declaredFeatures],
     ...facts.features,
   };
 }

@@ -36,6 +36,24 @@ function validateNodeStatus({ status }: Node, errors: Errors): void {
       validateQuantityOf(name, text, `status.${list}.${name}`, errors);
     }
   }
+  validateDeclaredFeatures(status?.declaredFeatures ?? [], errors);
+}
+
+function featureNameProblem(name: string): string | undefined {
+  if (name.length > 253) return 'must be no more than 253 characters';
+  if (/^[A-Z][a-zA-Z0-9]*(\/[a-zA-Z][a-zA-Z0-9]*)*$/.test(name)) return undefined;
+  return "must start with an UpperCamelCase segment, with subsequent segments separated by '/' (e.g., MyFeature or MyFeature/mySubFeature), and contain only alphanumeric characters and slashes";
+}
+
+function validateDeclaredFeatures(names: readonly string[], errors: Errors): void {
+  for (const [index, name] of names.entries()) {
+    const field = `status.declaredFeatures[${index}]`;
+    const previous = names[index - 1];
+    if (name === previous) duplicate(errors, field, name);
+    else if (name < (previous ?? '')) invalid(errors, field, name, 'list must be sorted alphabetically');
+    const problem = featureNameProblem(name);
+    if (problem !== undefined) invalid(errors, field, name, `invalid feature name ${JSON.stringify(name)}: ${problem}`);
+  }
 }
 
 const mostPreemptionOwners = 20;
