@@ -74,6 +74,14 @@ const features: readonly NodeFeature[] = [
     isUsedByUpdate: differsIn(({ spec }) => (spec.volumes ?? []).map(({ emptyDir }) => emptyDir?.sizeLimit ?? '')),
   },
   {
+    name: 'PodCertificateMLDSA',
+    isDeclared: true,
+    isNew: true,
+    isUsedBy: inVolume(({ projected }) =>
+      projected?.sources?.some((one) => one.podCertificate?.keyType?.startsWith('MLDSA')),
+    ),
+  },
+  {
     name: 'PodCertificateRequest',
     isNew: true,
     isUsedBy: inVolume(({ projected }) => projected?.sources?.some((source) => source.podCertificate)),

@@ -122,12 +122,6 @@ export function hasPodResources({ resources }: Pod['spec']): boolean {
   return [resources?.requests, resources?.limits].some((list) => Object.keys(list ?? {}).some(isWholePodAmount));
 }
 
-/** Whether pod-level resources decide the pod's quality of service. Otherwise its containers do. */
-export const decidesQosClass = (resources: Pod['spec']['resources']): boolean =>
-  [resources?.requests, resources?.limits].some(
-    (list) => list?.['cpu'] !== undefined || list?.['memory'] !== undefined,
-  );
-
 /** Returns a pod's requests or limits: the pod-level values where set, and otherwise the total of its containers. */
 export function specAmounts(spec: Pod['spec'], kind: 'requests' | 'limits'): Usage {
   const total = containerAmounts(spec, kind);

@@ -83,6 +83,7 @@ export interface KubeletSettings {
   readonly podPidsLimit: number;
   readonly cgroupDriver: Config['cgroupDriver'];
   readonly swapBehavior: Config['swapBehavior'];
+  readonly defaultPodSysctls: Readonly<Record<string, string>>;
   readonly eviction: EvictionPolicy;
   readonly imageGc: ImageGcPolicy;
   readonly logs: LogLimits;
@@ -201,6 +202,19 @@ function credentials(config: Config): CredentialPaths {
   return { authFile: config.registryAuthFile, providerConfig, providerBinDir };
 }
 
+export const namespacedSysctl = /^(kernel[./](shm|msg|sem|domainname)|(fs[./]mqueue|net|user)[./])/;
+
+function defaultPodSysctls({ defaultPodSysctls: sysctls }: Config): Readonly<Record<string, string>> {
+  const wrong = Object.keys(sysctls).find(
+    (name) => !/^[\w-]+([./][\w-]+)+$/.test(name) || !namespacedSysctl.test(name),
+  );
+  if (wrong === undefined) return sysctls;
+  return refuse(
+    'defaultPodSysctls',
+    `${JSON.stringify(wrong)} is not a sysctl that a pod can have for itself: set it on the host`,
+  );
+}
+
 const podPidsLimit = ({ podMaxPids, profile }: Config): number => podMaxPids || (profile === 'cis' ? cisPodMaxPids : 0);
 
 const configz = (config: Config): object => ({
@@ -208,6 +222,7 @@ const configz = (config: Config): object => ({
   kubeReserved: config.kubeReserved,
   podPidsLimit: podPidsLimit(config) || -1,
   memorySwap: { swapBehavior: config.swapBehavior },
+  defaultPodSysctls: config.defaultPodSysctls,
   evictionHard: config.evictionHard,
   evictionSoft: config.evictionSoft,
   evictionSoftGracePeriod: config.evictionSoftGracePeriod,
@@ -239,6 +254,7 @@ export function kubeletSettings(config: Config): KubeletSettings {
     podPidsLimit: podPidsLimit(config),
     cgroupDriver: config.cgroupDriver,
     swapBehavior: config.swapBehavior,
+    defaultPodSysctls: defaultPodSysctls(config),
     eviction: {
       thresholds: thresholds(config).map((one) => (config.evictionBackupAllowance ? one : { ...one, isExact: true })),
       maxPodGraceSeconds: config.evictionMaxPodGracePeriod,

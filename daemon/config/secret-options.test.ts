@@ -11,7 +11,7 @@ const withoutCredentials = `
   etcdS3EndpointCa maxStoredBytes historyMaxBytes admissionControlConfigFile auditPolicyFile auditLogPath serviceAccountIssuer
   authenticationConfig oidcIssuerUrl oidcClientId oidcCaFile oidcUsernameClaim oidcUsernamePrefix oidcGroupsClaim oidcGroupsPrefix
   oidcRequiredClaim oidcSigningAlgs authorizationConfig pluginDir nodeportAddresses ingressBindAddress
-  loadBalancerExtraIp trustedCidrs`;
+  loadBalancerExtraIp trustedCidrs defaultPodSysctls`;
 
 t.test('each option that takes any text is marked `secret` in cluster-settings.ts, or listed here', async (t) => {
   const unmarked = rowsWithTraits.filter(

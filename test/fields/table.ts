@@ -147,7 +147,8 @@ const podRows: readonly Row[] = [
     Container: 'volumeDevices',
     VolumeDevice: 'devicePath name',
     VolumeMount: 'recursiveReadOnly',
-    ContainerStatus: 'user',
+    Lifecycle: 'stopSignal',
+    ContainerStatus: 'stopSignal user',
     ContainerUser: 'linux',
     LinuxContainerUser: 'gid supplementalGroups uid',
   }),
@@ -157,6 +158,7 @@ const podRows: readonly Row[] = [
     PodCertificateProjection:
       'certificateChainPath credentialBundlePath keyPath keyType maxExpirationSeconds signerName user userAnnotations',
   }),
+  honoured(unit('kubelet/probes/handlers'), { GRPCAction: 'mode', HTTPGetAction: 'protocol' }),
   honoured(volumeManager, {
     ConfigMapVolumeSource: 'defaultMode defaultUser items name optional',
     SecretVolumeSource: 'defaultMode defaultUser items optional secretName',
@@ -234,6 +236,7 @@ const podRows: readonly Row[] = [
   refused('before containerd 2: `CreateContainerConfigError`, if it is `Enabled`', runtimeFeatures, {
     VolumeMount: 'recursiveReadOnly',
   }),
+  refused('with Docker, or CRI-O before 1.33: `CreateContainerError`', runtimeFeatures, { Lifecycle: 'stopSignal' }),
   refused('on a host without AppArmor the pod fails as `AppArmor`', pods('refused'), {
     PodSecurityContext: 'appArmorProfile',
     SecurityContext: 'appArmorProfile',
@@ -253,7 +256,6 @@ const podRows: readonly Row[] = [
     PodSpec: 'schedulingGroup',
     PodSecurityContext: 'windowsOptions',
     SecurityContext: 'windowsOptions',
-    Lifecycle: 'stopSignal',
   }),
   dropped('their feature gates are off', fieldEffects, {
     PodSpec: 'evictionResponders',
@@ -270,10 +272,6 @@ const podRows: readonly Row[] = [
     PodSpec: 'podNetwork',
     SeccompProfile: 'oci',
   }),
-  stored('nothing acts on them yet', {
-    GRPCAction: 'mode',
-    HTTPGetAction: 'protocol',
-  }),
   unset('their feature gates are off, as upstream', {
     PodStatus: 'volumeStatuses',
     PersistentVolumeClaimStatus: 'healthStatus',
@@ -281,7 +279,7 @@ const podRows: readonly Row[] = [
   }),
   unset('they belong to features that Balsa lacks', {
     PodStatus: 'extendedResourceClaimStatus extraNodeAllocatableResources',
-    ContainerStatus: 'allocatedResourcesStatus stopSignal',
+    ContainerStatus: 'allocatedResourcesStatus',
     VolumeMountStatus: 'volumeStatus',
   }),
   unset('conditions and `exitCode` say the same', {
@@ -626,6 +624,7 @@ const optionRows: readonly Row[] = [
     evictionPressureTransitionPeriod containerLogMaxSize containerLogMaxFiles`,
   ),
   options(unit('kubelet/components/node-resources'), 'swapBehavior'),
+  options(unit('kubelet/pods/sysctls'), 'defaultPodSysctls'),
   options(unit('node/components'), 'role'),
   options(unit('api/registry/storage-limit'), 'maxStoredBytes'),
   options(unit('api/history/history'), 'historyRetention historyMaxBytes'),

@@ -262,3 +262,20 @@ t.test('a resize beyond all that the node has is refused', async (t) => {
   });
   t.equal((await resize('2')).code, 200);
 });
+
+t.test("a resize is refused until the pod's node declares the feature that it needs", async (t) => {
+  await http.post('/api/v1/nodes', { metadata: { name: 'modest' } });
+  const volumes = [{ name: 'v', emptyDir: { medium: 'Memory', sizeLimit: '1Mi' } }];
+  const { body } = await http.post(pods, {
+    metadata: { name: 'cache' },
+    spec: { nodeName: 'modest', containers, volumes },
+  });
+  body.spec.volumes[0].emptyDir.sizeLimit = '2Mi';
+  const feature = 'InPlacePodVerticalScalingMemoryBackedVolumes';
+  t.match((await http.put(`${pods}/cache/resize`, body)).body, {
+    code: 403,
+    message: `pod update requires features ${feature} which are not available on node "modest"`,
+  });
+  await http.merge('/api/v1/nodes/modest/status', { status: { declaredFeatures: [feature] } });
+  t.equal((await http.put(`${pods}/cache/resize`, body)).body.spec.volumes[0].emptyDir.sizeLimit, '2Mi');
+});

@@ -1,10 +1,10 @@
+import { podQosClass } from '../../apimachinery/pod-qos.ts';
 import { formatTime } from '../../apimachinery/time.ts';
 import type { Container, Pod, PodCondition, PodStatus } from '../../apimachinery/types/core-v1.ts';
 import type { LabelSelector } from '../../apimachinery/types/meta-v1.ts';
 import { own } from '../../lib/own-keys.ts';
 import { adoptAppArmorAnnotations } from './app-armor.ts';
 import { withPodResources } from './defaults/pod-resources.ts';
-import { podQosClass } from './pod-qos.ts';
 import type { WriteContext } from './resource-descriptor.ts';
 import { keepMetadata, keepSpec, keepStatus, setOrDelete } from './status-separation.ts';
 
@@ -72,7 +72,7 @@ export function preparePodEphemeralContainers(pod: Pod, old: Pod): void {
   keepMetadata(pod, old);
 }
 
-/** `resize`: only resources and resize policies change. Which containers there are is validated. */
+/** `resize`: only resources, resize policies and volumes change. Which containers and volumes there are is validated. */
 export function preparePodResize(pod: Pod, old: Pod): void {
   const resized = (wanted: readonly Container[], before: readonly Container[] = []) =>
     wanted.map((container) => {
@@ -83,9 +83,10 @@ export function preparePodResize(pod: Pod, old: Pod): void {
       setOrDelete(merged, 'resizePolicy', container.resizePolicy);
       return merged;
     });
-  const { containers, initContainers, resources } = pod.spec;
+  const { containers, initContainers, volumes, resources } = pod.spec;
   pod.spec = { ...old.spec, containers: resized(containers, old.spec.containers) };
   setOrDelete(pod.spec, 'initContainers', initContainers && resized(initContainers, old.spec.initContainers));
+  setOrDelete(pod.spec, 'volumes', volumes);
   setOrDelete(pod.spec, 'resources', resources ?? old.spec.resources);
   pod.spec = withPodResources(pod.spec);
   keepStatus(pod, old);

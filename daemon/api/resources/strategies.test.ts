@@ -1,9 +1,9 @@
 import t from 'tap';
 import { copyJson } from '../../apimachinery/json-value.ts';
+import { podQosClass } from '../../apimachinery/pod-qos.ts';
 import type { KubernetesObject } from '../../apimachinery/resource.ts';
 import { pod } from '../../apimachinery/testing/objects.ts';
 import { context as anyWrite, rowOf } from '../validation/testing/rules.ts';
-import { podQosClass } from './pod-qos.ts';
 import { podGracePeriod } from './pod-strategy.ts';
 import { resourceRows } from './table.ts';
 

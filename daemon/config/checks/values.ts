@@ -2,7 +2,7 @@
 
 import { formatDuration } from '../../apimachinery/duration.ts';
 import { tryParseQuantity, unitsOf } from '../../apimachinery/quantity.ts';
-import { type Amount, amountOf, kubeletSettings } from '../kubelet-settings.ts';
+import { type Amount, amountOf, kubeletSettings, namespacedSysctl } from '../kubelet-settings.ts';
 import { httpUrlProblem, notifyUrlProblem } from '../notify-url.ts';
 import type { Config } from '../options.ts';
 import { firstBad, type OptionCheck, type Severity } from './check.ts';
@@ -28,7 +28,6 @@ const durationLimits = [
 
 const signingAlgorithm = /^(RS|PS|ES)(256|384|512)$/;
 /** The groups that the kernel keeps apart for each pod. */
-const namespacedSysctl = /^(kernel[./](shm|msg|sem|domainname)|(fs[./]mqueue|net|user)[./])/;
 
 /** Finds a size such as `512m`, which is half a byte, or `512` without a unit. */
 function tinySize(sizes: Readonly<Record<string, string>>): string | undefined {

@@ -34,7 +34,15 @@ const leaderComponent: ComponentFlags = {
 export const kubeletFlags: ComponentFlags = {
   ...common,
   ...same(namesOf('Resources and eviction')),
-  ...same(['maxPods', 'podManifestPath', 'allowedUnsafeSysctls', 'cgroupDriver', 'resolvConf', 'providerId']),
+  ...same([
+    'maxPods',
+    'podManifestPath',
+    'allowedUnsafeSysctls',
+    'defaultPodSysctls',
+    'cgroupDriver',
+    'resolvConf',
+    'providerId',
+  ]),
   ...same(['imageGcHighThreshold', 'imageGcLowThreshold', 'minimumImageTtlDuration', 'containerRuntimeEndpoint']),
   ...same(['containerLogMaxSize', 'containerLogMaxFiles', 'shutdownGracePeriod', 'shutdownGracePeriodCriticalPods']),
   ...same(['imageCredentialProviderConfig', 'imageCredentialProviderBinDir', 'cloudProvider', 'podLogsDir']),

@@ -43,6 +43,13 @@ export const kubeletOptions = {
       help: 'unsafe sysctls that pods may set, such as net.core.*',
     },
     {
+      name: 'defaultPodSysctls',
+      scope: 'node',
+      kind: 'map',
+      fallback: [],
+      help: 'sysctls that every new pod gets unless it sets them itself, such as net.core.somaxconn=1024',
+    },
+    {
       name: 'docker',
       scope: 'node',
       kind: 'boolean',

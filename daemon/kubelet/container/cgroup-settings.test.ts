@@ -9,6 +9,7 @@ const limited = {
   cpuPeriod: 100_000n,
   memoryLimitInBytes: 64n << 20n,
   pidsLimit: 50n,
+  swapBytes: 0n,
 };
 const unlimited = { cpuShares: 2n, cpuQuota: 0n, cpuPeriod: 100_000n, memoryLimitInBytes: 0n };
 
@@ -34,12 +35,14 @@ t.test('the same resources in the words of cgroup v1, v2 and systemd', async (t)
     'cpu.weight': '100',
     'cpu.max': '50000 100000',
     'memory.max': '67108864',
+    'memory.swap.max': '0',
     'pids.max': '50',
   });
   t.same(sliceProperties(limited), {
     CPUWeight: 100n,
     CPUQuotaPerSecUSec: 500_000n,
     MemoryMax: 67_108_864n,
+    MemorySwapMax: 0n,
     TasksMax: 50n,
   });
 });

@@ -4,13 +4,18 @@ import type { LinuxContainerResources } from '../../../proto/generated/cri/runti
 export type CgroupResources = Pick<
   LinuxContainerResources,
   'cpuShares' | 'cpuQuota' | 'cpuPeriod' | 'memoryLimitInBytes'
-> & { readonly pidsLimit?: bigint };
+> & {
+  readonly pidsLimit?: bigint;
+  /** Here 0 is no swap. Absent: the limit is left as it is. */
+  readonly swapBytes?: bigint;
+};
 
 interface Setting {
   /** The directory of cgroup v1 it is in; the same in all of v2's. */
   readonly controller: string;
   readonly file: string;
-  value(resources: CgroupResources): string;
+  /** Undefined: the file is not written. */
+  value(resources: CgroupResources): string | undefined;
 }
 
 const limit = (value: bigint, none: string): string => (value > 0n ? String(value) : none);
@@ -42,6 +47,7 @@ export const cgroup2Settings: readonly Setting[] = [
   { controller: '', file: 'cpu.weight', value: ({ cpuShares }) => String(cpuWeight(cpuShares)) },
   { controller: '', file: 'cpu.max', value: ({ cpuQuota, cpuPeriod }) => `${limit(cpuQuota, 'max')} ${cpuPeriod}` },
   { controller: '', file: 'memory.max', value: ({ memoryLimitInBytes }) => limit(memoryLimitInBytes, 'max') },
+  { controller: '', file: 'memory.swap.max', value: ({ swapBytes }) => swapBytes?.toString() },
   { controller: '', file: 'pids.max', value: pidsMax },
 ];
 
@@ -52,5 +58,6 @@ export const sliceProperties = (resources: CgroupResources): Readonly<Record<str
   CPUWeight: cpuWeight(resources.cpuShares),
   CPUQuotaPerSecUSec: resources.cpuQuota > 0n ? (resources.cpuQuota * 1_000_000n) / resources.cpuPeriod : infinity,
   MemoryMax: resources.memoryLimitInBytes > 0n ? resources.memoryLimitInBytes : infinity,
+  ...(resources.swapBytes !== undefined && { MemorySwapMax: resources.swapBytes }),
   TasksMax: resources.pidsLimit || infinity,
 });

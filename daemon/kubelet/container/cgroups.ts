@@ -20,7 +20,7 @@ import { cgroupFacts, podControllers } from '../node/host-probes.ts';
 import { type CgroupResources, cgroup1Settings, cgroup2Settings, sliceProperties } from './cgroup-settings.ts';
 import { uidOf } from './labels.ts';
 import { qosClass } from './qos.ts';
-import { podLinuxResources } from './resources.ts';
+import { type NodeResources, podCgroupResources } from './resources.ts';
 import { hasSwapController } from './swap.ts';
 
 /** The cgroups of pods and of their QoS classes. */
@@ -92,7 +92,9 @@ async function writeCgroup(path: string, resources: CgroupResources, cgroup2: bo
   const write = async (file: string, text: string): Promise<void> => (isNew ? writeFileSync : writeFile)(file, text);
   await Promise.all(roots.map((root) => makeCgroup(root, path, cgroup2)));
   for (const { controller, file, value } of settings) {
-    const written = write(join(cgroupMount, controller, path, file), value(resources));
+    const text = value(resources);
+    if (text === undefined) continue;
+    const written = write(join(cgroupMount, controller, path, file), text);
     // EINVAL, EBUSY: less than what its containers have or use now.
     await ignoring(strict ? [] : ['ENOENT', 'EROFS', 'EACCES', 'EINVAL', 'EBUSY'], written);
   }
@@ -110,9 +112,9 @@ async function setCgroup(
 }
 
 /** Gives a pod's cgroup its share of the CPU and its limits: what is set for the pod as a whole, or the sum of its containers. */
-export const ensurePodCgroup = (pod: Pod, cgroups: Cgroups): Promise<void> =>
+export const ensurePodCgroup = (pod: Pod, cgroups: Cgroups, node: NodeResources): Promise<void> =>
   cgroups.set(podCgroupName(qosClass(pod), uidOf(pod)), {
-    ...podLinuxResources(pod),
+    ...podCgroupResources(pod, node),
     pidsLimit: BigInt(cgroups.podPidsLimit ?? 0),
   });
 

@@ -11,6 +11,7 @@ import { expandAll } from './expansion.ts';
 import { containerAnnotations, containerLabels } from './labels.ts';
 import { linuxResources, type NodeResources } from './resources.ts';
 import { containerSecurityContext } from './security-context.ts';
+import { criStopSignal } from './stop-signal.ts';
 
 /** Path of a container's log below the sandbox's log directory. */
 function containerLogPath(name: string, restartCount: number): string {
@@ -66,6 +67,7 @@ export function containerConfig(options: ContainerOptions): ContainerConfig {
     stdin: container.stdin ?? false,
     stdinOnce: container.stdinOnce ?? false,
     tty: container.tty ?? false,
+    stopSignal: criStopSignal(container),
     linux: {
       resources: linuxResources(pod, container, options.node),
       securityContext: containerSecurityContext(options),

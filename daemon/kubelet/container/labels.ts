@@ -17,6 +17,7 @@ export const annotations = {
   shimGroup: 'io.containerd.runc.v2.group',
   fixedResources: 'balsa.io/container.fixedResources',
   fixedPodLimits: 'balsa.io/container.fixedPodLimits',
+  stopSignal: 'balsa.io/container.stopSignal',
 } as const;
 
 type StringMap = Record<string, string>;
@@ -96,6 +97,7 @@ export function containerAnnotations(pod: Pod, container: PodContainer, restartC
     result[annotations.podGracePeriod] = String(terminationGracePeriodSeconds);
   if (container.lifecycle?.preStop !== undefined)
     result[annotations.preStop] = JSON.stringify(container.lifecycle.preStop);
+  if (container.lifecycle?.stopSignal !== undefined) result[annotations.stopSignal] = container.lifecycle.stopSignal;
   const fixed = fixedResources(container);
   if (fixed !== '') result[annotations.fixedResources] = fixed;
   const podLimits = fixedPodLimits(pod, container);

@@ -3,8 +3,9 @@ import { isSidecar } from '../../apimachinery/host-ports.ts';
 import { milliOf, unitsOf } from '../../apimachinery/quantity.ts';
 import { containerAmounts, specAmounts } from '../../apimachinery/quota-usage.ts';
 import type { Container, Pod, ResourceRequirements } from '../../apimachinery/types/core-v1.ts';
+import type { CgroupResources } from './cgroup-settings.ts';
 import { qosClass } from './qos.ts';
-import { limitedSwapBytes } from './swap.ts';
+import { containerSwapMax, podSwapBytes, type SwapPool } from './swap.ts';
 
 const minShares = 2;
 const maxShares = 262_144;
@@ -74,10 +75,15 @@ function withLimitsOfPod(pod: Pod, { resources }: Container): ResourceRequiremen
   return { ...resources, limits: { ...(cpu && { cpu }), ...(memory && { memory }), ...resources?.limits } };
 }
 
+const swapPoolOf = ({ memoryBytes, swapBytes }: NodeResources): SwapPool => ({
+  memoryBytes,
+  swapBytes: swapBytes?.() ?? 0,
+});
+
 export function linuxResources(pod: Pod, container: Container, node: NodeResources): LinuxContainerResources {
   const limits = cpuAndMemory(withLimitsOfPod(pod, container));
   const limitsSwap = node.hasSwapController?.() === true;
-  const swapBytes = limitedSwapBytes(pod, container, node.memoryBytes, node.swapBytes?.() ?? 0);
+  const swapMax = containerSwapMax(pod, container, swapPoolOf(node));
   return LinuxContainerResources.fromPartial({
     ...limits,
     // cgroup v1 limits only the sum of memory and swap, and containers get no swap there.
@@ -91,7 +97,7 @@ export function linuxResources(pod: Pod, container: Container, node: NodeResourc
         limit: BigInt(unitsOf(value)),
       })),
     // One process out of memory ends its container, not a random part of it.
-    unified: node.cgroup2 ? { 'memory.oom.group': '1', ...(limitsSwap && { 'memory.swap.max': `${swapBytes}` }) } : {},
+    unified: node.cgroup2 ? { 'memory.oom.group': '1', ...(limitsSwap && { 'memory.swap.max': swapMax }) } : {},
   });
 }
 
@@ -124,6 +130,12 @@ export const cpuShare = (milliCpus: number): LinuxContainerResources =>
 
 export function podLinuxResources(pod: Pod): LinuxContainerResources {
   return LinuxContainerResources.fromPartial(cpuAndMemory(podRequirements(pod)));
+}
+
+/** The limits of a pod's own cgroup. With NoSwap, each container has a limit of 0, and the pod needs none. */
+export function podCgroupResources(pod: Pod, node: NodeResources): CgroupResources {
+  const swapBytes = node.cgroup2 && node.swapBytes !== undefined ? podSwapBytes(pod, swapPoolOf(node)) : undefined;
+  return { ...podLinuxResources(pod), ...(swapBytes !== undefined && { swapBytes: BigInt(swapBytes) }) };
 }
 
 /** Returns the containers' resources and the RuntimeClass's overhead, for a runtime that sizes its sandbox, such as a virtual machine. */

@@ -36,12 +36,15 @@ export interface SandboxOptions {
   /** RFC 3339 time at which the kubelet first saw the pod. */
   readonly seen: string;
   readonly userNamespace?: UserNamespace | undefined;
+  /** The pod's own override these. */
+  readonly defaultSysctls?: Readonly<Record<string, string>>;
 }
 
 /** Builds the configuration with which the runtime sets up a pod's sandbox. */
 export function sandboxConfig(options: SandboxOptions): PodSandboxConfig {
   const { pod } = options;
   const hostNetwork = pod.spec?.hostNetwork === true;
+  const sysctls = (pod.spec?.securityContext?.sysctls ?? []).map(({ name, value }) => [dottedSysctl(name), value]);
   return PodSandboxConfig.fromPartial({
     metadata: {
       name: pod.metadata?.name ?? '',
@@ -58,9 +61,7 @@ export function sandboxConfig(options: SandboxOptions): PodSandboxConfig {
     linux: {
       cgroupParent: podCgroupParent(pod, options.systemdCgroup),
       securityContext: sandboxSecurityContext(pod, options.userNamespace),
-      sysctls: Object.fromEntries(
-        (pod.spec?.securityContext?.sysctls ?? []).map(({ name, value }) => [dottedSysctl(name), value]),
-      ),
+      sysctls: { ...options.defaultSysctls, ...Object.fromEntries(sysctls) },
       ...sandboxResources(pod),
     },
   });

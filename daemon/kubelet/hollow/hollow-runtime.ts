@@ -257,6 +257,7 @@ export class HollowRuntime implements ContainerRuntime {
         labels: config.labels,
         annotations: config.annotations,
         mounts: config.mounts,
+        stopSignal: config.stopSignal,
         logPath: `${sandbox.config.logDirectory}/${config.logPath}`,
       }),
     });

@@ -5,6 +5,7 @@ import type { FileSystems } from '../../host/file-systems.ts';
 import type { Trash } from '../../volumes/entries/node/index.ts';
 import { cgroupUsage } from '../container/cgroup-usage.ts';
 import { uidOf } from '../container/labels.ts';
+import { unconfirmedStopSignal } from '../container/stop-signal.ts';
 import type { KubeletContext } from '../context.ts';
 import type { ImageGarbageCollector } from '../images/image-garbage-collection.ts';
 import { removeContainers } from '../pods/clean-up.ts';
@@ -243,7 +244,7 @@ export class EvictionManager {
         isKilled = true;
         for (const { status } of worker.state.runtime.containers.filter(isRunning))
           context.runtime
-            .stopContainer(status.id, minimumGraceSeconds)
+            .stopContainer(status.id, minimumGraceSeconds, unconfirmedStopSignal(status))
             .catch(this.#warn('cannot kill a container of an evicted pod'));
       } else if ((await this.#shortages()).some(isDiskFull))
         await storage.discard(worker.state).catch(this.#warn('cannot free the disk space of an evicted pod'));

@@ -7,6 +7,7 @@ import type {
   Pod,
   PodCondition,
   ResourceRequirements,
+  Volume,
 } from '../../apimachinery/types/core-v1.ts';
 import { podRequirements } from '../container/resources.ts';
 import { refusal } from './admission.ts';
@@ -17,7 +18,7 @@ export type PendingResize = Pick<PodCondition, 'reason' | 'message'>;
 
 const measures = { cpu: milliOf, memory: unitsOf } as const;
 
-/** `pod` with the resources that `source` has, container by container. */
+/** `pod` with the resources that `source` has, container by container, and with its sizes of volumes. */
 export function withResourcesOf(pod: Pod, source: Pod): Pod {
   const take = (containers: readonly Container[] | undefined, from: readonly Container[] | undefined) =>
     containers?.map((container) => {
@@ -25,6 +26,8 @@ export function withResourcesOf(pod: Pod, source: Pod): Pod {
       const { resources: _wanted, ...rest } = container;
       return same === undefined ? container : { ...rest, ...(same.resources && { resources: same.resources }) };
     });
+  const takeSize = (volume: Volume): Volume =>
+    (volume.emptyDir && source.spec.volumes?.find(({ name }) => name === volume.name)) ?? volume;
   const { resources: _whole, containers, initContainers, ...spec } = pod.spec;
   return {
     ...pod,
@@ -33,6 +36,7 @@ export function withResourcesOf(pod: Pod, source: Pod): Pod {
       containers: take(containers, source.spec.containers)!,
       ...(initContainers && { initContainers: take(initContainers, source.spec.initContainers)! }),
       ...(source.spec.resources && { resources: source.spec.resources }),
+      ...(spec.volumes && { volumes: spec.volumes.map(takeSize) }),
     },
   };
 }
@@ -75,6 +79,7 @@ export function unappliedResizes(pod: Pod): ContainerStatus[] {
 const asked = ({ spec }: Pod): string =>
   stableStringify([
     spec.resources,
+    spec.volumes?.flatMap(({ name, emptyDir }) => (emptyDir?.sizeLimit ? [name, emptyDir.sizeLimit] : [])) ?? [],
     ...[...(spec.initContainers ?? []), ...spec.containers].map(({ name, resources }) => [name, resources]),
   ]);
 

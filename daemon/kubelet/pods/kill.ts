@@ -3,6 +3,7 @@ import type { Container, Pod } from '../../apimachinery/types/core-v1.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { PodFreezes } from '../../volumes/entries/node/index.ts';
 import { annotations } from '../container/labels.ts';
+import { unconfirmedStopSignal } from '../container/stop-signal.ts';
 import type { KubeletEvents } from '../events.ts';
 import type { ContainerRuntime } from '../runtime/runtime.ts';
 import { GracePeriod, graceSecondsOf } from './grace-period.ts';
@@ -63,7 +64,7 @@ function restoredContainer(running: RuntimeContainer): Container {
   };
 }
 
-/** Ends one container: its preStop hook, then SIGTERM, and SIGKILL once the grace period is over. */
+/** Ends one container: its preStop hook, then its stop signal, and SIGKILL once the grace period is over. */
 export async function killContainer(
   context: KillContext,
   pod: Pod,
@@ -83,7 +84,11 @@ export async function killContainer(
     .within(Promise.all([preStop(context, pod, running, podIp, hook.signal), options.turn]))
     .finally(() => hook.abort());
   const stop = (): Promise<void> =>
-    context.runtime.stopContainer(running.status.id, Math.max(minimumGraceSeconds, Math.ceil(grace.leftMs / 1000)));
+    context.runtime.stopContainer(
+      running.status.id,
+      Math.max(minimumGraceSeconds, Math.ceil(grace.leftMs / 1000)),
+      unconfirmedStopSignal(running.status),
+    );
   await grace.during(stop(), () => {
     stop().catch((err: unknown) =>
       context.logger.warn({ err, pod: pod.metadata?.name }, 'cannot shorten the grace period of a container'),

@@ -74,6 +74,8 @@ export interface PodState {
   readonly resources: Map<string, string>;
   /** The applied resources of the pod's own cgroup. */
   podResources: string | undefined;
+  /** The applied sizes of its memory volumes, as text. */
+  volumeSizes: string | undefined;
 }
 
 export function newPodState(pod: Pod): PodState {
@@ -108,6 +110,7 @@ export function newPodState(pod: Pod): PodState {
     admitted: false,
     resources: new Map(),
     podResources: undefined,
+    volumeSizes: undefined,
   };
 }
 

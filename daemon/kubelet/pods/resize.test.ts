@@ -7,7 +7,7 @@ import { findCondition } from '../../apimachinery/conditions.ts';
 import { pod as testPod } from '../../apimachinery/testing/objects.ts';
 import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { startHollowNode } from '../testing/hollow-node.ts';
-import { unappliedResizes } from './allocation.ts';
+import { isResized, unappliedResizes, withResourcesOf } from './allocation.ts';
 import { newPodState } from './pod-state.ts';
 import { preparePodCgroup, resizeContainers } from './resize.ts';
 
@@ -123,7 +123,7 @@ t.test("the pod's cgroup is resized while its only container waits to restart", 
   const state = newPodState(limited('100M'));
   const limits: bigint[] = [];
   const set = async (_name, { memoryLimitInBytes }) => void limits.push(memoryLimitInBytes);
-  const context = { cgroups: { set }, simulation: {} };
+  const context = { cgroups: { set }, node: {}, simulation: {} };
   await preparePodCgroup(context, state);
 
   state.runtime = { sandboxes: [{ state: PodSandboxState.SANDBOX_READY }], containers: [] };
@@ -131,4 +131,12 @@ t.test("the pod's cgroup is resized while its only container waits to restart", 
   await resizeContainers(context, state);
   await resizeContainers(context, state);
   t.strictSame(limits, [100_000_000n, 200_000_000n]);
+});
+
+t.test("a volume's new size is a resize, and waits with the rest of it", async (t) => {
+  const sized = (sizeLimit: string) => ({
+    spec: { containers: [], volumes: [{ name: 'v', emptyDir: { sizeLimit } }] },
+  });
+  t.ok(isResized(sized('2Mi'), sized('1Mi')));
+  t.same(withResourcesOf(sized('2Mi'), sized('1Mi')), sized('1Mi'));
 });

@@ -30,6 +30,7 @@ import { withVolumeGroups } from '../volumes/volume-groups.ts';
 import { killContainer } from './kill.ts';
 import { runHook } from './lifecycle-hooks.ts';
 import { newestContainer, type PodRuntime, type RuntimeContainer, restartCountOf } from './pod-runtime.ts';
+import { requireStopSignal } from './unsupported-fields.ts';
 
 interface StartErrorOptions {
   readonly retryMs?: number | undefined;
@@ -201,6 +202,7 @@ export async function startContainer(context: KubeletContext, request: StartRequ
     id = await waitFor(context.events, pod, `the container runtime to create container ${container.name}`, () =>
       runtime.createContainer(request.sandboxId, config, sandbox),
     );
+    if (container.lifecycle?.stopSignal !== undefined) await requireStopSignal(context, id);
   } catch (error) {
     throw fail('CreateContainerError', withMountRemedy(details(error), config), { launch: { config } });
   }

@@ -45,6 +45,7 @@ import { type PodState, podVersion } from './pod-state.ts';
 import { reportDuring, reportStatus } from './report.ts';
 import { preparePodCgroup, resizeContainers } from './resize.ts';
 import { containerType, StartError, startContainer } from './start-container.ts';
+import { defaultSysctlsFor } from './sysctls.ts';
 import { reportIgnoredFields, requireUserNamespace } from './unsupported-fields.ts';
 import { withUsedVolumes } from './used-volumes.ts';
 
@@ -218,6 +219,7 @@ async function sandboxConfigOf(context: KubeletContext, state: PodState, attempt
     logDirectory: podLogDirectory(context.paths, pod),
     systemdCgroup: context.cgroups.systemd,
     seen: state.seen,
+    defaultSysctls: defaultSysctlsFor(pod, context.settings.defaultPodSysctls),
     userNamespace,
   });
 }

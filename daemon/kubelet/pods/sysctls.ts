@@ -14,7 +14,9 @@ const safe = [
   'net.ipv4.tcp_keepalive_intvl',
   'net.ipv4.tcp_keepalive_probes',
   'net.ipv4.tcp_keepalive_time',
+  'net.ipv4.tcp_notsent_lowat',
   'net.ipv4.tcp_rmem',
+  'net.ipv4.tcp_slow_start_after_idle',
   'net.ipv4.tcp_syncookies',
   'net.ipv4.tcp_wmem',
 ];
@@ -26,6 +28,14 @@ const namespaces: readonly { name: string; pattern: RegExp; isHosts(spec: Pod['s
   { name: 'UTS', pattern: /^kernel\.domainname$/, isHosts: ({ hostNetwork }) => hostNetwork === true },
   { name: 'User', pattern: /^user\./, isHosts: ({ hostUsers }) => hostUsers !== false },
 ];
+
+/** Those of the node's `--default-pod-sysctls` that the pod has for itself. The others would change the host. */
+export function defaultSysctlsFor({ spec }: Pod, defaults: Readonly<Record<string, string>>): Record<string, string> {
+  const isOwn = (name: string): boolean =>
+    namespaces.some(({ pattern, isHosts }) => pattern.test(name) && !isHosts(spec));
+  const dotted = Object.entries(defaults).map(([name, value]) => [dottedSysctl(name), value] as const);
+  return Object.fromEntries(dotted.filter(([name]) => isOwn(name)));
+}
 
 /** Why a pod may not have the kernel settings that it asks for. `allowed`: more than the safe ones, such as `net.core.*`. */
 export function forbiddenSysctl({ spec }: Pod, allowed: readonly string[]): Refusal | undefined {

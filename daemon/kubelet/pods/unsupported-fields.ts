@@ -1,8 +1,10 @@
 import { containersOf } from '../../apimachinery/pod-containers.ts';
 import type { Pod, SecurityContext } from '../../apimachinery/types/core-v1.ts';
+import { isOlder } from '../../lib/is-older.ts';
 import type { KubeletContext } from '../context.ts';
 import { diagnosed } from '../diagnosis/diagnosed-error.ts';
 import { handlerHas, type RuntimeFeatures } from '../runtime/runtime-features.ts';
+import { traitsOf } from '../runtime/runtime-traits.ts';
 import { type Refusal, rejected } from './admission.ts';
 
 /** Refuses a pod whose containers would get the groups of the image's /etc/group although it forbids that. */
@@ -32,6 +34,18 @@ export function requireUserNamespace({ spec }: Pod, handler: string, features: R
   });
 }
 
+/** Removes a new container that has a stop signal and would get another. */
+export async function requireStopSignal({ runtime }: KubeletContext, containerId: string): Promise<void> {
+  const { runtimeName, runtimeVersion } = await runtime.version();
+  const { relaysSignals, stopSignalSince } = traitsOf(runtimeName);
+  if (relaysSignals || (stopSignalSince !== undefined && !isOlder(runtimeVersion, stopSignalSince))) return;
+  if ((await runtime.containerStatus(containerId)).stopSignal !== 0) return;
+  await runtime.removeContainer(containerId);
+  throw new Error(
+    `this node's ${runtimeName} does not support lifecycle.stopSignal: set STOPSIGNAL in the image instead`,
+  );
+}
+
 /** Charts often write these options as `{}`. */
 const setsOptions = (pod: Pod, field: keyof SecurityContext & ('seLinuxOptions' | 'windowsOptions')): boolean =>
   [pod.spec, ...containersOf(pod)].some((one) => Object.values(one.securityContext?.[field] ?? {}).some(Boolean));
@@ -45,10 +59,6 @@ const ignoredFields: readonly { applies(pod: Pod, features: RuntimeFeatures): bo
   {
     applies: (pod) => setsOptions(pod, 'windowsOptions'),
     message: 'windowsOptions have no effect on Linux',
-  },
-  {
-    applies: (pod) => containersOf(pod).some(({ lifecycle }) => lifecycle?.stopSignal !== undefined),
-    message: "lifecycle.stopSignal has no effect: containers get their image's stop signal",
   },
   {
     applies: ({ spec }) => spec.schedulingGroup !== undefined,

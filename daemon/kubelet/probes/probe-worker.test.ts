@@ -34,7 +34,7 @@ t.test('a stall that outlasts the timeout fails no probe', async (t) => {
   const findings = Promise.all([
     probeHttp({ port }, container, '127.0.0.1', 1000),
     probeTcp('127.0.0.1', port, 1000),
-    probeGrpc('127.0.0.1', grpcPort, '', 1000),
+    probeGrpc({ port: grpcPort }, '127.0.0.1', 1000),
   ]);
   stall(1100);
   t.same(

@@ -14,8 +14,10 @@ import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts'
 import { hostHasSeLinux } from '../security-modules/selinux-host.ts';
 import { connectUnary, type Method } from '../unary-client.ts';
 import { despiteTornCniCache } from './containerd/cni-cache.ts';
+import { type SignalAndWait, stopSignalSender } from './containerd/stop-signals.ts';
 import type { ContainerRuntime, ImageConfig } from './runtime.ts';
 import { featuresOf } from './runtime-features.ts';
+import { traitsOf } from './runtime-traits.ts';
 
 const defaultTimeoutMs = 120_000;
 /** Time for a busy runtime to start and kill a command. containerd does not answer while a child of the killed command holds its output open. */
@@ -112,7 +114,7 @@ export function connectRuntime(endpoint: string, observe: CallObserver = () => {
   return {
     ...runtimeCalls(call),
     ...sandboxCalls(call),
-    ...containerCalls(call),
+    ...containerCalls(call, stopSignalSender(endpoint)),
     ...streamingCalls(call),
     ...imageCalls(call),
     followEvents: (onEvent, signal) => client.follow(Runtime.getContainerEvents, {}, onEvent, signal),
@@ -177,9 +179,11 @@ function sandboxCalls(call: Call) {
   } satisfies Partial<ContainerRuntime>;
 }
 
-function containerCalls(call: Call) {
+function containerCalls(call: Call, signalAndWait: SignalAndWait) {
   const listContainers: ContainerRuntime['listContainers'] = async (filter) =>
     (await call(Runtime.listContainers, { filter: filter && ContainerFilter.fromPartial(filter) })).containers;
+  const relaysSignals = async (): Promise<boolean> =>
+    traitsOf((await call(Runtime.version, { version: 'v1' })).runtimeName).relaysSignals === true;
   const onContainer = <T>(id: string, action: Promise<T>): Promise<T> =>
     unlessUnlisted(action, () => listContainers({ id }));
   return {
@@ -189,7 +193,11 @@ function containerCalls(call: Call) {
     async startContainer(containerId) {
       await call(Runtime.startContainer, { containerId });
     },
-    stopContainer(containerId, timeoutSeconds) {
+    async stopContainer(containerId, graceSeconds, signal) {
+      const isRelayed = signal !== undefined && (await relaysSignals());
+      if (isRelayed && graceSeconds > 0) await signalAndWait(containerId, signal, graceSeconds);
+      // Without a timeout, the runtime sends only SIGKILL.
+      const timeoutSeconds = isRelayed ? 0 : graceSeconds;
       const request = { containerId, timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) };
       const stop = call(Runtime.stopContainer, request, timeoutSeconds * 1000 + defaultTimeoutMs);
       return ignoreNotFound(onContainer(containerId, stop));

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { NamespaceMode, StatusResponse } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { events, nodes } from '../../apimachinery/types/resources.ts';
-import { parseIdMap } from '../../lib/id-maps.ts';
+import { isInUserNamespace, parseIdMap } from '../../lib/id-maps.ts';
 import { eventually } from '../../lib/testing/eventually.ts';
 import { freeIdBlock } from '../container/user-namespace.ts';
 import { containerStatus } from '../status/container-status.ts';
@@ -58,7 +58,6 @@ t.test('fields without an effect are reported', async (t) => {
   for (const [name, spec, container, message] of [
     ['selinux', { securityContext: { seLinuxOptions } }, {}, /^seLinuxOptions have no effect/],
     ['windows', {}, { securityContext: { windowsOptions: { runAsUserName: 'u' } } }, /^windowsOptions/],
-    ['signal', {}, { lifecycle: { stopSignal: 'SIGUSR1' } }, /stopSignal has no effect/],
     ['windows-pod', { securityContext: { windowsOptions: { hostProcess: true } } }, {}, /^windowsOptions/],
     ['gang', { schedulingGroup: { podGroupName: 'g' } }, {}, /^schedulingGroup/],
     ['projected', emptySource, {}, /has an empty source/],
@@ -67,7 +66,7 @@ t.test('fields without an effect are reported', async (t) => {
     t.match(await node.warning(name, 'FieldIgnored'), message);
   }
   const warned = (await node.client.list(events)).items.filter(({ reason }) => reason === 'FieldIgnored');
-  t.equal(warned.length, 6, 'and no others');
+  t.equal(warned.length, 5, 'and no others');
 });
 
 t.test('a runtime that has the features is asked for them', async (t) => {
@@ -146,4 +145,47 @@ t.test('a bandwidth limit is set once for each sandbox, and a failure is reporte
   t.equal(await node.warning('out', 'BandwidthNotLimited'), 'Cannot limit the bandwidth: no ifb');
   await node.run('host', { hostNetwork: true }, {}, limited('ingress'));
   t.match(await node.warning('host', 'BandwidthNotLimited'), "the host's network");
+});
+
+t.test("a stop signal goes to the runtime by CRI's number, and into the status", async (t) => {
+  const node = await startHollowNode(t);
+  const numbers = { SIGABRT: 1, SIGUSR1: 29, 'SIGRTMIN+3': 38, 'SIGRTMAX-14': 51, SIGRTMAX: 65 };
+  for (const [stopSignal, number] of Object.entries(numbers)) {
+    const { pod, config } = await node.run(`p${number}`, {}, { lifecycle: { stopSignal } });
+    t.same([config.stopSignal, pod.status.containerStatuses[0].stopSignal], [number, stopSignal]);
+  }
+  t.equal((await node.run('plain')).pod.status.containerStatuses[0].stopSignal, undefined);
+});
+
+t.test('a container does not start on a runtime that would send it another stop signal', async (t) => {
+  const node = await startHollowNode(t);
+  const create = node.runtime.createContainer.bind(node.runtime);
+  node.runtime.createContainer = (id, config, sandbox) => create(id, { ...config, stopSignal: 0 }, sandbox);
+  const lifecycle = { stopSignal: 'SIGUSR1' };
+  for (const [name, runtimeName, runtimeVersion, works] of [
+    ['containerd', 'containerd', '1.6.20', true],
+    ['new-crio', 'cri-o', '1.33.0', true],
+    ['old-crio', 'cri-o', '1.32.9', false],
+    ['docker', 'docker', '28.0.0', false],
+  ]) {
+    node.runtime.version = async () => ({ runtimeName, runtimeVersion });
+    if (works) t.equal((await node.run(name, {}, { lifecycle })).pod.status.containerStatuses[0].stopSignal, 'SIGUSR1');
+    else {
+      await node.create(name, {}, { lifecycle });
+      t.match(await node.warning(name, 'Failed'), `${runtimeName} does not support lifecycle.stopSignal`);
+      t.notOk(node.containerOf(name)?.status.startedAt);
+    }
+  }
+});
+
+t.test('a node declares its features, and whether it runs in a user namespace', async (t) => {
+  const { status } = await (await startHollowNode(t)).client.get(nodes, { name: 'n1' });
+  t.same(status.declaredFeatures, [
+    'InPlacePodLevelResourcesVerticalScaling',
+    'InPlacePodVerticalScalingInitContainers',
+    'InPlacePodVerticalScalingMemoryBackedVolumes',
+    'PodCertificateMLDSA',
+    'RestartAllContainersOnContainerExits',
+  ]);
+  t.equal(status.nodeInfo.runningInUserNamespace, isInUserNamespace());
 });

@@ -12,17 +12,28 @@ export interface RuntimeTraits {
   readonly reopensLogs: boolean;
   /** The first version that reads a container's CDI devices. Others ignore them without an error. */
   readonly cdiSince?: string;
+  /** The kubelet can send a container's stop signal itself, if the runtime ignores CRI's field. */
+  readonly relaysSignals?: true;
+  /** The first version that reads that field, if its containers' statuses do not show it. */
+  readonly stopSignalSince?: string;
 }
 
 /** By the name in the runtime's answer to `Version`. */
 const runtimes: Readonly<Record<string, RuntimeTraits>> = {
-  containerd: { imageImport: 'ctr', imageVolumes: 'kubelet', reopensLogs: true, cdiSince: '1.7.2' },
+  containerd: {
+    imageImport: 'ctr',
+    imageVolumes: 'kubelet',
+    reopensLogs: true,
+    cdiSince: '1.7.2',
+    relaysSignals: true,
+  },
   'cri-o': {
     imageImport: 'containers-storage',
     sharesImages: true,
     imageVolumes: 'runtime',
     reopensLogs: true,
     cdiSince: '1.28.0',
+    stopSignalSince: '1.33.0',
   },
   docker: { imageImport: 'docker-daemon', sharesImages: true, reopensLogs: false },
 };

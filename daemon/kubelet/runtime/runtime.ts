@@ -94,8 +94,8 @@ export interface ContainerRuntime {
 
   createContainer(sandboxId: string, config: ContainerConfig, sandbox: PodSandboxConfig): Promise<string>;
   startContainer(id: string): Promise<void>;
-  /** SIGTERM (or the image's stop signal), and SIGKILL after `timeoutSeconds`. */
-  stopContainer(id: string, timeoutSeconds: number): Promise<void>;
+  /** The stop signal, and SIGKILL after `timeoutSeconds`. `signal`: see `unconfirmedStopSignal`. */
+  stopContainer(id: string, timeoutSeconds: number, signal?: string): Promise<void>;
   removeContainer(id: string): Promise<void>;
   listContainers(filter?: Partial<ContainerFilter>): Promise<readonly Container[]>;
   containerStatus(id: string): Promise<ContainerStatus>;

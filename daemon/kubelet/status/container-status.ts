@@ -9,6 +9,7 @@ import type {
   VolumeMountStatus,
 } from '../../apimachinery/types/core-v1.ts';
 import { annotations } from '../container/labels.ts';
+import { effectiveStopSignal } from '../container/stop-signal.ts';
 import type { PodRuntime, RuntimeContainer } from '../pods/pod-runtime.ts';
 import { shouldStart } from '../pods/restart-policy.ts';
 import type { ProbeResults } from '../probes/results.ts';
@@ -193,6 +194,8 @@ export function containerStatus(
             },
           }),
     };
+    const stopSignal = effectiveStopSignal(runtime);
+    if (stopSignal !== undefined) status.stopSignal = stopSignal;
     if (runtime.state === RuntimeState.CONTAINER_CREATED) status.state = waiting(defaultWaiting);
   }
   const { resources = {} } = container;

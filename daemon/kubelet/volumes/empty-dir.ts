@@ -6,8 +6,8 @@ import type { Pod } from '../../apimachinery/types/core-v1.ts';
 import { hasEntries, namesIn } from '../../host/files.ts';
 import { isMountPoint, unmountBelow } from '../../host/mount-table.ts';
 import { isolatedFiles } from '../../lib/isolated-files/isolated-files.ts';
-import { podRequirements } from '../container/resources.ts';
 import { removePodTree } from '../pod-files/remove.ts';
+import { memoryVolumeBytes } from './memory-volume.ts';
 import { mount } from './mount.ts';
 import { applyFsGroup, ownFiles } from './ownership.ts';
 import type { MountedVolume, VolumePlugin, VolumeRequest } from './plugin.ts';
@@ -31,13 +31,8 @@ export function hugePageSize({ spec }: Pod, medium: string): number {
 }
 
 async function mountMedium({ pod, volume, directory, facts }: VolumeRequest, medium: string): Promise<void> {
-  if (medium === 'Memory') {
-    const { sizeLimit } = volume.emptyDir ?? {};
-    const limits = [sizeLimit, podRequirements(pod).limits?.['memory'], facts.nodeAllocatable['memory']];
-    // More than the pod may use of memory would end it before the volume is full.
-    const size = Math.min(...limits.map(unitsOf).filter((limit) => limit > 0));
-    return mount('tmpfs', [`size=${size}`], 'tmpfs', directory);
-  }
+  if (medium === 'Memory')
+    return mount('tmpfs', [`size=${memoryVolumeBytes(pod, volume, facts.nodeAllocatable)}`], 'tmpfs', directory);
   // A mount would hide the files that a pod has on disk there.
   if (await hasEntries({ opendir }, directory)) return;
   if (!/^HugePages(-|$)/.test(medium)) throw new Error(`unknown storage medium ${JSON.stringify(medium)}`);

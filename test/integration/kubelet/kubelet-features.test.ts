@@ -93,6 +93,24 @@ if (inPrivateNetwork(t, import.meta.url)) {
       { volumes: [{ name: 'tree', hostPath: { path: at('tree') } }] },
     ),
     demoPod('strict', {}, { securityContext: { supplementalGroups: [7], supplementalGroupsPolicy: 'Strict' } }),
+    demoPod(
+      'signal',
+      {
+        command: [
+          'sh',
+          '-c',
+          'trap "echo TERM >> /seen/log" TERM; trap "echo USR1 >> /seen/log" USR1; : > /seen/log; while :; do sleep 0.1; done',
+        ],
+        lifecycle: { stopSignal: 'SIGUSR1' },
+        volumeMounts: mounted('seen'),
+      },
+      { volumes: [{ name: 'seen', hostPath: { path: at('seen'), type: 'DirectoryOrCreate' } }] },
+    ),
+    demoPod(
+      'memory',
+      { resources: { limits: { memory: '64Mi' } }, volumeMounts: mounted('memory') },
+      { volumes: [{ name: 'memory', emptyDir: { medium: 'Memory', sizeLimit: '4Mi', mode: 0o750 } }] },
+    ),
     claim('mapped'),
     demoPod(
       'mapped',
@@ -226,6 +244,39 @@ if (inPrivateNetwork(t, import.meta.url)) {
     await ready('strict');
     // Runtimes put the primary group first, under any policy.
     t.same((await statusOf('strict')).user, { linux: { uid: 0, gid: 0, supplementalGroups: [0, 7] } });
+  });
+
+  await t.test('a container gets its own stop signal once, and then SIGKILL', async (t) => {
+    if (runtimeName === 'docker')
+      return eventuallyMatches(t, warnings('signal'), /does not support lifecycle.stopSignal/);
+    await ready('signal');
+    t.equal((await statusOf('signal')).stopSignal, 'SIGUSR1');
+    await eventually('the traps', () => existsSync(at('seen/log')));
+    const seen = () => readFileSync(at('seen/log'), 'utf8');
+    await node.kubectl(['delete', 'pod', 'signal', '--grace-period=600', '--wait=false']);
+    await eventually('a signal', seen);
+    await node.kubectl(['delete', 'pod', 'signal', '--grace-period=1']);
+    t.equal(seen(), 'USR1\n');
+  });
+
+  await t.test('a memory volume is resized in place, but not below its files', async (t) => {
+    await ready('memory');
+    const resize = (spec: object) =>
+      node.kubectl(['patch', 'pod', 'memory', '--subresource=resize', '-p', JSON.stringify({ spec })]);
+    const limit = (sizeLimit: string) => resize({ volumes: [{ name: 'memory', emptyDir: { sizeLimit } }] });
+    const mount = () => sh('memory', 'grep " /memory " /proc/mounts');
+    await limit('96Mi');
+    await eventuallyMatches(t, mount, /size=65536k/);
+    await resize({ containers: [{ name: 'c', resources: { limits: { memory: '128Mi' } } }] });
+    await eventuallyMatches(t, mount, /size=98304k/);
+
+    await sh('memory', 'head -c 3000000 /dev/zero > /memory/file');
+    await limit('2Mi');
+    await eventuallyMatches(t, warnings('memory'), /ResizeError.*failed to resize volume memory: its files take/);
+    await sh('memory', 'rm /memory/file');
+    await eventuallyMatches(t, mount, /size=2048k/);
+    t.match(await sh('memory', 'stat -c %a /memory'), /^750/);
+    t.equal((await statusOf('memory')).restartCount, 0);
   });
 
   await t.test('hostUsers is enforced or refused', async (t) => {

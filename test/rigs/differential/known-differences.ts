@@ -67,6 +67,10 @@ const meant: readonly KnownDifference[] = [
     line: /^\.status\.(observedGeneration|typeChecking)|managedFields\S*\/status/,
   },
   {
+    why: "a pod's httpGet gets no default protocol, because stored pods lack it and their spec is immutable",
+    line: /httpGet\.protocol is undefined, not "HTTP1"/,
+  },
+  {
     why: 'fields that the original has off by default are kept',
     title: /stopSignal|seLinuxChangePolicy|StatefulSet.*maxUnavailable/,
     line: any,

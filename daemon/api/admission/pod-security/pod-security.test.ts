@@ -89,6 +89,10 @@ t.test('rules', async (t) => {
   t.same(of('baseline', { ...plain, securityContext: { sysctls: [{ name: 'net.ipv4.tcp_rmem', value: '1' }] } }, 31), [
     'forbidden sysctls (net.ipv4.tcp_rmem)',
   ]);
+  for (const name of ['net.ipv4.tcp_slow_start_after_idle', 'net.ipv4.tcp_notsent_lowat']) {
+    const tuned = { ...plain, securityContext: { sysctls: [{ name, value: '1' }] } };
+    t.same([of('baseline', tuned, 36), of('baseline', tuned, 37)], [[`forbidden sysctls (${name})`], []]);
+  }
   t.same(of('restricted', { ...hardened, volumes: [{ name: 'v', nfs: { server: 's', path: '/' } }] }), [
     'restricted volume types (volume "v" uses restricted volume type "nfs")',
   ]);

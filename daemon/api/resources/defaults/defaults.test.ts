@@ -85,6 +85,13 @@ t.test('a pod', async (t) => {
   t.match(defaulted('podtemplates', { template: hasty }), { template: hasty }, 'a template keeps what it was given');
 });
 
+t.test('a probe gets no protocol, which would change the immutable spec of a pod that 0.6.0 has stored', async (t) => {
+  const { spec } = defaulted('pods', {
+    spec: { containers: [{ name: 'c', livenessProbe: { httpGet: { port: 80 } } }] },
+  });
+  t.same(spec.containers[0].livenessProbe.httpGet, { port: 80, path: '/', scheme: 'HTTP' });
+});
+
 t.test('workloads', async (t) => {
   const template = { spec: { containers: [{ name: 'c', image: 'nginx:1' }] } };
   const defaultTemplate = {

@@ -4,9 +4,10 @@
 import { isSidecar } from '../../../apimachinery/host-ports.ts';
 import { parseQuantity } from '../../../apimachinery/quantity.ts';
 import type { KubernetesObject, Resource } from '../../../apimachinery/resource.ts';
+import { stopSignals } from '../../../apimachinery/stop-signals.ts';
 import type { PodSpec } from '../../../apimachinery/types/core-v1.ts';
 import { own } from '../../../lib/own-keys.ts';
-import { type Errors, invalid, required } from '../field-error.ts';
+import { type Errors, invalid, notSupported, required } from '../field-error.ts';
 
 type Rule = (spec: PodSpec, field: string, errors: Errors) => void;
 
@@ -38,7 +39,19 @@ function boundInitLimits({ initContainers = [], resources }: PodSpec, field: str
   }
 }
 
-const podRules: readonly Rule[] = [forbidInitRestartOnResize, boundInitLimits];
+/** Upstream also demands `spec.os.name`. Earlier releases have stored templates without it, whose pods must still be made. */
+function requireKnownStopSignals(spec: PodSpec, field: string, errors: Errors): void {
+  const signals = spec.os?.name === 'windows' ? ['SIGKILL', 'SIGTERM'] : stopSignals;
+  for (const list of ['containers', 'initContainers'] as const) {
+    for (const [index, { lifecycle }] of (spec[list] ?? []).entries()) {
+      const signal = lifecycle?.stopSignal;
+      if (signal === undefined || signals.includes(signal)) continue;
+      notSupported(errors, `${field}.${list}[${index}].lifecycle.stopSignal`, signal, signals.toSorted());
+    }
+  }
+}
+
+const podRules: readonly Rule[] = [requireKnownStopSignals, forbidInitRestartOnResize, boundInitLimits];
 /** A pod has always needed its references. */
 const templateRules: readonly Rule[] = [requireImageReferences, ...podRules];
 

@@ -348,3 +348,67 @@ t.test("the owners of a volume's files, and the mode of an emptyDir", async (t) 
     'spec.volumes[0].emptyDir.mode: Invalid value: 1024: must be a number between 0 and 01777 (octal), both inclusive',
   ]);
 });
+
+t.test('a resize changes the size of a memory volume, and nothing else of the volumes', async (t) => {
+  const memory = { name: 'v', emptyDir: { medium: 'Memory', sizeLimit: '1Mi' } };
+  const resize = (from: object, ...volumes: object[]) =>
+    updateThrough('resize', 'pods', withSpec({ volumes: [from] }), withSpec({ volumes }));
+  t.same(resize(memory, { name: 'v', emptyDir: { medium: 'Memory', sizeLimit: '2Mi' } }), []);
+  t.same(resize(memory, { name: 'v', emptyDir: { medium: 'Memory' } }), []);
+  t.same(resize({ name: 'v', emptyDir: {} }, { name: 'v', emptyDir: { sizeLimit: '1Mi' } }), [
+    'spec.volumes[0].emptyDir.sizeLimit: Forbidden: sizeLimit is only mutable for memory-backed emptyDir volumes',
+  ]);
+  for (const source of [{ hostPath: { path: '/' } }, { emptyDir: { ...memory.emptyDir, mode: 0 } }])
+    t.same(resize(memory, { name: 'v', ...source }), [
+      'spec.volumes[0]: Forbidden: only sizeLimit of memory-backed emptyDir volumes is mutable on resize',
+    ]);
+  t.same(resize(memory, { ...memory, name: 'w' }), [
+    'spec.volumes[0].name: Forbidden: volumes may not be renamed or reordered on resize',
+  ]);
+  t.same(resize(memory, memory, { name: 'w', hostPath: { path: '/' } }), [
+    'spec.volumes: Forbidden: volumes may not be added or removed on resize',
+  ]);
+});
+
+t.test('the protocols of probes', async (t) => {
+  const probing = (livenessProbe: object) =>
+    create('pods', contained({ livenessProbe })).map((clause) => clause.replace(/^.*?livenessProbe\./, ''));
+  const http2 = { port: 80, protocol: 'HTTP2' };
+  t.same([...probing({ httpGet: http2 }), ...probing({ grpc: { port: 80, mode: 'TLS' } })], []);
+  t.same(probing({ httpGet: { ...http2, scheme: 'HTTPS' } }), [
+    'httpGet.protocol: Invalid value: "HTTP2": is only supported with HTTP (H2C)',
+  ]);
+  t.same(probing({ httpGet: { ...http2, host: 'a' } }), [
+    'httpGet.host: Invalid value: "a": must be empty when `protocol` is "HTTP2"',
+  ]);
+  t.same(probing({ httpGet: { port: 80, protocol: 'h2' } }), [
+    'httpGet.protocol: Unsupported value: "h2": supported values: "HTTP1", "HTTP2"',
+  ]);
+  t.same(probing({ grpc: { port: 80, mode: 'tls' } }), [
+    'grpc.mode: Unsupported value: "tls": supported values: "Plaintext", "TLS"',
+  ]);
+});
+
+t.test('stop signals and the limits of init containers are checked, unless the object had them already', async (t) => {
+  const stopping = (stopSignal: string) => contained({ lifecycle: { stopSignal } });
+  t.same(create('pods', stopping('SIGRTMIN+3')), []);
+  t.match(create('pods', stopping('TERM')), [/lifecycle\.stopSignal: Unsupported value: "TERM": .*"SIGABRT"/]);
+  const initContainers = [{ name: 'i', image: 'i', resources: { requests: { cpu: '1' }, limits: { cpu: '3' } } }];
+  const exceeding = withSpec({ initContainers, resources: { limits: { cpu: '2' } } });
+  t.same(create('pods', exceeding), [
+    'spec.initContainers[0].resources.limits[cpu]: Invalid value: "3": must be less than or equal to pod limits of 2',
+  ]);
+  for (const template of [stopping('TERM'), exceeding]) {
+    t.same(update('pods', template, template), []);
+    t.same(update('podtemplates', { template }, { template }), []);
+    t.equal(update('podtemplates', { template: withSpec({}) }, { template }).length, 1);
+  }
+});
+
+t.test("a node's declared features are sorted names", async (t) => {
+  t.match(create('nodes', { status: { declaredFeatures: ['B/c', 'A', 'A', 'b'] } }), [
+    'status.declaredFeatures[1]: Invalid value: "A": list must be sorted alphabetically',
+    'status.declaredFeatures[2]: Duplicate value: "A"',
+    'status.declaredFeatures[3]: Invalid value: "b": invalid feature name "b": must start with an UpperCamelCase',
+  ]);
+});

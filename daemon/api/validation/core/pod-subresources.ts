@@ -1,7 +1,7 @@
 import { equalJson } from '../../../apimachinery/json-value.ts';
-import type { Container, Pod, ResourceRequirements } from '../../../apimachinery/types/core-v1.ts';
+import { podQosClass } from '../../../apimachinery/pod-qos.ts';
+import type { Container, Pod, ResourceRequirements, Volume } from '../../../apimachinery/types/core-v1.ts';
 import { withPodResources } from '../../resources/defaults/pod-resources.ts';
-import { podQosClass } from '../../resources/pod-qos.ts';
 import { type Errors, forbidden, invalid } from '../field-error.ts';
 import { unifiedDiff } from '../unified-diff.ts';
 import { validateWholePod } from './pod.ts';
@@ -30,7 +30,7 @@ export function validateEphemeralUpdate(pod: Pod, old: Pod, errors: Errors): voi
   }
 }
 
-/** `resize`: CPU and memory of the pod and its containers, without changing its quality of service. */
+/** `resize`: CPU and memory of the pod and its containers, and its memory volumes, without changing its quality of service. */
 export function validatePodResize(pod: Pod, old: Pod, errors: Errors): void {
   if (old.metadata.annotations?.[mirrorAnnotation] !== undefined) {
     forbidden(errors, noField, 'static pods cannot be resized');
@@ -42,13 +42,9 @@ export function validatePodResize(pod: Pod, old: Pod, errors: Errors): void {
   }
   validateWholePod(pod, errors);
   // A pod that was stored before 1.38 keeps the class that the rules of its time gave it.
-  const classes = [old.status?.qosClass, podQosClass({ ...old, spec: withPodResources(old.spec) })];
+  const classes = [old.status?.qosClass, podQosClass({ spec: withPodResources(old.spec) })];
   if (!classes.includes(podQosClass(pod))) {
     invalid(errors, 'spec', pod.status?.qosClass, 'Pod QOS Class may not change as a result of resizing');
-  }
-  const running = old.status?.containerStatuses?.find(({ state }) => state?.running !== undefined);
-  if (running !== undefined && running.resources === undefined) {
-    forbidden(errors, 'spec', 'Pod running on node without support for resize');
   }
   validateWholeResize(pod.spec.resources, old.spec.resources, errors);
   const before = errors.length;
@@ -75,6 +71,27 @@ export function validatePodResize(pod: Pod, old: Pod, errors: Errors): void {
         field,
         'non-sidecar init containers with a resize policy of RestartContainer cannot be resized',
       );
+  }
+  validateVolumeResize(pod.spec.volumes ?? [], old.spec.volumes ?? [], errors);
+}
+
+function validateVolumeResize(volumes: readonly Volume[], before: readonly Volume[], errors: Errors): void {
+  if (volumes.length !== before.length) {
+    forbidden(errors, 'spec.volumes', 'volumes may not be added or removed on resize');
+    return;
+  }
+  const withoutSize = ({ emptyDir, ...rest }: Volume): object => {
+    const { sizeLimit: _, ...others } = emptyDir ?? {};
+    return emptyDir === undefined ? rest : { ...rest, emptyDir: others };
+  };
+  for (const [index, volume] of volumes.entries()) {
+    const [was, field] = [before[index]!, `spec.volumes[${index}]`];
+    if (volume.name !== was.name)
+      forbidden(errors, `${field}.name`, 'volumes may not be renamed or reordered on resize');
+    else if (!equalJson(withoutSize(volume), withoutSize(was)))
+      forbidden(errors, field, 'only sizeLimit of memory-backed emptyDir volumes is mutable on resize');
+    else if (volume.emptyDir?.medium !== 'Memory' && volume.emptyDir?.sizeLimit !== was.emptyDir?.sizeLimit)
+      forbidden(errors, `${field}.emptyDir.sizeLimit`, 'sizeLimit is only mutable for memory-backed emptyDir volumes');
   }
 }
 

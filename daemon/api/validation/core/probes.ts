@@ -6,7 +6,13 @@ import {
   positive,
   validPort,
 } from '../../../apimachinery/name-syntax.ts';
-import type { HTTPGetAction, Lifecycle, LifecycleHandler, Probe } from '../../../apimachinery/types/core-v1.ts';
+import type {
+  GRPCAction,
+  HTTPGetAction,
+  Lifecycle,
+  LifecycleHandler,
+  Probe,
+} from '../../../apimachinery/types/core-v1.ts';
 import type { IntOrString } from '../../../apimachinery/types/intstr.ts';
 import { type Errors, forbidden, invalid, invalidAll, notSupported, required } from '../field-error.ts';
 
@@ -24,6 +30,21 @@ function validateHttpGet(action: HTTPGetAction, field: string, errors: Errors): 
   for (const header of action.httpHeaders ?? []) {
     invalidAll(errors, `${field}.httpHeaders`, header.name, httpHeaderName(header.name));
   }
+  validateProtocol(action, field, errors);
+}
+
+function validateProtocol({ protocol = 'HTTP1', scheme, host }: HTTPGetAction, field: string, errors: Errors): void {
+  if (protocol === 'HTTP1') return;
+  if (protocol !== 'HTTP2') notSupported(errors, `${field}.protocol`, protocol, ['HTTP1', 'HTTP2']);
+  else if (scheme !== 'HTTP') invalid(errors, `${field}.protocol`, protocol, 'is only supported with HTTP (H2C)');
+  else if (host) invalid(errors, `${field}.host`, host, 'must be empty when `protocol` is "HTTP2"');
+}
+
+const grpcModes = ['Plaintext', 'TLS'];
+
+function validateGrpc({ port, mode }: GRPCAction, field: string, errors: Errors): void {
+  if (!validPort(port)) invalid(errors, `${field}.port`, port, portMessage);
+  if (mode !== undefined && !grpcModes.includes(mode)) notSupported(errors, `${field}.mode`, mode, grpcModes);
 }
 
 type Handler = Pick<Probe, 'exec' | 'httpGet' | 'tcpSocket' | 'grpc'> & Pick<LifecycleHandler, 'sleep'>;
@@ -43,9 +64,7 @@ function validateHandler(handler: Handler, field: string, gracePeriod: number | 
   if (handler.tcpSocket !== undefined && another('tcpSocket')) {
     validatePortNumberOrName(handler.tcpSocket.port ?? 0, `${field}.tcpSocket.port`, errors);
   }
-  if (handler.grpc !== undefined && another('grpc') && !validPort(handler.grpc.port)) {
-    invalid(errors, `${field}.grpc.port`, handler.grpc.port, portMessage);
-  }
+  if (handler.grpc !== undefined && another('grpc')) validateGrpc(handler.grpc, `${field}.grpc`, errors);
   if (handler.sleep !== undefined && another('sleep')) {
     const { seconds } = handler.sleep;
     if (gracePeriod !== undefined && (seconds < 0 || seconds > gracePeriod)) {

@@ -20,6 +20,11 @@ const newer: readonly KnownDifference[] = [
 
 const meant: readonly KnownDifference[] = [
   {
+    why: 'a stop signal is sent and reported, also where the runtime ignores it; the recordings lack that field of CRI',
+    title: /^hooks /,
+    line: /signal\.(stopSignal is .*, not undefined|state\.terminated\.message is "got USR1\\n", not "got TERM\\n")$/,
+  },
+  {
     why: 'a failure has a diagnosis',
     line: /^(status\.conditions\.([\w-]+\.)?balsa\.io\/\w+|events\.Diagnosis \S+) is .*, not undefined$/,
   },
@@ -111,11 +116,6 @@ const onRuntime: Readonly<Record<string, readonly KnownDifference[]>> = {
       why: "an image volume's image lacks the pod's annotations, which CRI-O does not read there",
       title: /^image-volume/,
       line: /\.image\.annotations is undefined/,
-    },
-    {
-      why: 'lifecycle.stopSignal, an alpha field, is reported as ignored',
-      title: /^hooks deleted$/,
-      line: /\.signal\.state\.terminated\.message is "got TERM\\n", not "got USR1\\n"$/,
     },
   ],
 };

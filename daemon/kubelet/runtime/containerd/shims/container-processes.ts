@@ -1,11 +1,9 @@
 // Stops a container whose shim cannot do that, because it is stuck or dead.
 import { readdirSync, readFileSync } from 'node:fs';
-import { constants } from 'node:os';
 import { join } from 'node:path';
 import { ContainerState } from '../../../../../proto/generated/cri/runtime/v1/api.ts';
 import { type CgroupHost, cgroupMount, podCgroupPaths } from '../../../../host/cgroup-names.ts';
 import { labels } from '../../../../host/container-labels.ts';
-import { own } from '../../../../lib/own-keys.ts';
 import { signalProcess, statOf } from '../../../../lib/processes.ts';
 import { pollUntil } from '../../../../lib/retry.ts';
 import { annotations } from '../../../container/labels.ts';
@@ -13,10 +11,10 @@ import { defaultGraceSeconds } from '../../../pods/grace-period.ts';
 import { minimumGraceSeconds } from '../../../pods/kill.ts';
 import type { Container, ContainerRuntime } from '../../runtime.ts';
 import { cgroupHost } from '../config.ts';
+import { stopSignalNumber } from '../stop-signals.ts';
 
 const pollIntervalMs = 100;
 const killTimeoutMs = 5000;
-const realTimeSignals = { SIGRTMIN: 34, SIGRTMAX: 64 };
 
 /** A cgroup may be removed at any time, also while one of its files is open. */
 function unlessRemoved<T>(read: () => T[]): T[] {
@@ -48,14 +46,6 @@ export function processesOf(container: Container, host: CgroupHost): number[] {
     .flatMap(processesBelow);
 }
 
-/** Reads an image's STOPSIGNAL, such as `SIGINT`, `quit`, `3` or `SIGRTMIN+3`. Anything else is SIGTERM. */
-export function stopSignalNumber(text: string): number {
-  const [, name = '', offset = 0] = /^(?:SIG)?(\w+)([+-]\d+)?$/.exec(text.toUpperCase()) ?? [];
-  const named = own<number>({ ...constants.signals, ...realTimeSignals }, `SIG${name}`);
-  const number = (named ?? Number(name)) + Number(offset);
-  return number >= 1 && number <= realTimeSignals.SIGRTMAX ? number : constants.signals.SIGTERM;
-}
-
 export interface StopOptions {
   readonly runtime: Pick<ContainerRuntime, 'imageConfig'>;
   readonly cgroups: CgroupHost;
@@ -69,11 +59,12 @@ export async function stopProcesses(container: Container, options: StopOptions):
   const hasEnded = (): boolean => processesOf(container, cgroups).length === 0;
   if (hasEnded()) return true;
 
-  const image = await runtime.imageConfig(container.imageRef);
+  const stopSignal =
+    container.annotations[annotations.stopSignal] ?? (await runtime.imageConfig(container.imageRef))?.stopSignal;
   const processes = processesOf(container, cgroups);
   // As from a shim, only the container's first process gets the signal, and not its children.
   for (const pid of processes.filter((one) => !processes.includes(statOf(one)?.parent ?? 0)))
-    signalProcess(pid, stopSignalNumber(image?.stopSignal ?? ''));
+    signalProcess(pid, stopSignalNumber(stopSignal ?? ''));
 
   const wantedSeconds = Number(container.annotations[annotations.podGracePeriod] ?? defaultGraceSeconds);
   const graceMs = 1000 * Math.max(minimumGraceSeconds, Math.min(wantedSeconds, maxGraceSeconds));
