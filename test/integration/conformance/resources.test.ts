@@ -25,8 +25,7 @@ async function createSample(rest: Rest, resource: string, labels = {}): Promise<
   return `${resource}/${name}`;
 }
 
-const lifecycles =
-  `clustertrustbundles podcertificaterequests
+const lifecycles = `clustertrustbundles podcertificaterequests
   configmaps controllerrevisions cronjobs csidrivers csinodes csistoragecapacities daemonsets deviceclasses
   endpointslices events flowschemas ipaddresses jobs limitranges mutatingadmissionpolicies mutatingadmissionpolicybindings nodes
   persistentvolumeclaims persistentvolumes poddisruptionbudgets pods podtemplates prioritylevelconfigurations replicasets
