@@ -46,7 +46,7 @@ spec:
     spec: {containers: [{name: web, image: 'web:1', ports: [{containerPort: 80}]}]}
 `;
 
-  t.match((await kubectl('version')).out, /Server Version: .*v1\.36\.0\+balsa/);
+  t.match((await kubectl('version')).out, /Server Version: .*v1\.38\.0\+balsa/);
   t.equal((await kubectl('create', 'serviceaccount', 'default')).out, 'serviceaccount/default created\n');
 
   const manifest = file('web.yaml', deployment(2));

@@ -31,7 +31,7 @@ const podNames = async (): Promise<string[]> =>
 await t.test('the node becomes Ready', async (t) => {
   await node.start();
   t.match(await node.kubectl(['get', 'nodes']), new RegExp(`NAME +STATUS +ROLES +AGE +VERSION\n${node.name} +Ready `));
-  t.match(await node.kubectl(['version']), /Server Version: (.*GitVersion:")?v1\.36/);
+  t.match(await node.kubectl(['version']), /Server Version: (.*GitVersion:")?v1\.38/);
   for (const name of ['default', 'kube-node-lease', 'kube-public', 'kube-system'])
     t.match(await node.kubectl(['get', 'namespaces']), new RegExp(`^${name} +Active`, 'm'));
 });
