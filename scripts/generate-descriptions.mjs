@@ -12,6 +12,8 @@ const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** `io.k8s.api.core.v1.Event` is the class V1Event or, where groups share a name, CoreV1Event. */
 function classNames(definition) {
+  // The client is older than this type, and its V1Condition is that of metadata.
+  if (definition === 'io.k8s.api.authorization.v1.Condition') return [];
   const parts = definition.split('.');
   const name = parts.pop();
   const version = capitalized(parts.pop());

@@ -48,5 +48,10 @@ t.test('only the controllers that work on every resource have a role for every r
     rules.some(({ apiGroups, resources }) => apiGroups?.includes('*') && resources?.includes('*')),
   );
   const names = broad.map(({ name }) => name);
-  t.same(names, ['generic-garbage-collector', 'namespace-controller', 'resourcequota-controller']);
+  t.same(names, [
+    'generic-garbage-collector',
+    'namespace-controller',
+    'resourcequota-controller',
+    'storage-version-migrator-controller',
+  ]);
 });

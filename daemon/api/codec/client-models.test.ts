@@ -23,6 +23,8 @@ const capitalized = (text: string) => text.charAt(0).toUpperCase() + text.slice(
 
 /** The client's class for a definition: groups that share a name are told apart by their own. */
 function modelOf(definition: string): Model | undefined {
+  // The client is older than this type, and its V1Condition is that of metadata.
+  if (definition === 'io.k8s.api.authorization.v1.Condition') return undefined;
   const parts = definition.split('.');
   const name = parts.pop()!;
   const version = capitalized(parts.pop()!);
