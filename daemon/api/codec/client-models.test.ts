@@ -40,11 +40,15 @@ const known = Object.keys(apiFacts.definitions).flatMap((definition) => {
     : [{ definition, model }];
 });
 
+/** Alpha fields that the client still has, and Kubernetes has removed. */
+const removed = ['nodeAllocatableResourceClaimStatuses', 'nodeAllocatableResourceMappings'];
+const fieldsOf = (model: Model) => model.getAttributeTypeMap().filter(({ baseName }) => !removed.includes(baseName));
+
 t.test('every field that the client knows is in the tables', async (t) => {
   t.ok(known.length > 600);
   for (const { definition, model } of known) {
     const fields = apiFacts.definitions[definition]!.fields!;
-    const missing = model.getAttributeTypeMap().filter(({ baseName }) => !(baseName in fields));
+    const missing = fieldsOf(model).filter(({ baseName }) => !(baseName in fields));
     t.strictSame(
       missing.map(({ baseName }) => baseName),
       [],
@@ -74,9 +78,7 @@ function fullValue(type: string, format: string, depth: number): unknown {
   const model = models[type] as Model | undefined;
   if (model?.getAttributeTypeMap === undefined || depth === 0) return {};
   return Object.fromEntries(
-    model
-      .getAttributeTypeMap()
-      .map(({ baseName, type: inner, format: form }) => [baseName, fullValue(inner, form, depth - 1)]),
+    fieldsOf(model).map(({ baseName, type: inner, format: form }) => [baseName, fullValue(inner, form, depth - 1)]),
   );
 }
 
@@ -115,9 +117,11 @@ t.test('objects with every field set survive JSON and protobuf', async (t) => {
   t.ok(kinds.length > 60);
   for (const { definition, model } of kinds) {
     const full = Object.fromEntries(
-      model.getAttributeTypeMap().map(({ baseName, type, format }) => [baseName, fullValue(type, format, 16)]),
+      fieldsOf(model).map(({ baseName, type, format }) => [baseName, fullValue(type, format, 16)]),
     );
     const value = withQuantities(definition, full) as Record<string, unknown>;
+    // The client does not know this field, which is always written.
+    if (definition.endsWith('.CSINode')) value.status = {};
     const decoded = decodeObject<Record<string, unknown>>(definition, value);
     t.strictSame(decoded.unknownFields, [], definition);
     t.ok(equalJson(decoded.object, value), `${definition} in JSON`);
