@@ -25,6 +25,13 @@ async function setUp(t) {
     return watch(resource, options);
   };
 
+  let nodeReads = 0;
+  const get = client.get.bind(client);
+  client.get = (resource, ...rest) => {
+    if (resource === nodes) nodeReads++;
+    return get(resource, ...rest);
+  };
+
   const told = [];
   const logger = createLogger('test', 'error');
   const onChange = () => told.push('changed');
@@ -43,12 +50,8 @@ async function setUp(t) {
     open,
     told,
     isWatching: () => watches.some(({ aborted }) => !aborted),
-    /** Counts after a request that the last read may have begun would have been made. */
-    async count() {
-      await createPodKey('ECDSAP521', 'default', new AbortController().signal);
-      await client.settle();
-      return (await all()).length;
-    },
+    /** Counts the requests that have begun. Each reads its node at once, and then takes a while to make its key. */
+    count: () => nodeReads,
     /** Reads, answers the request, and returns what the pod is told. */
     async answer(statusOf = (request) => issued(request, clock.now())) {
       await read().catch(() => {});
@@ -77,11 +80,11 @@ t.test('a certificate is renewed with a new key when its signer says, and serves
 
   clock.advance(29 * minute);
   await read();
-  t.equal(await count(), 1);
+  t.equal(count(), 1);
   clock.advance(minute);
   t.equal(await read(), first);
-  t.equal(await count(), 2);
-  t.ok(isWatching());
+  t.equal(count(), 2);
+  await soon('the watch', isWatching);
   clock.advance(11 * minute);
   await read();
   t.equal(told.at(-1), 'CertificateOverdueForRefresh');
@@ -94,13 +97,13 @@ t.test("a node's wrong clock neither repeats renewals nor puts them off", async 
   const { clock, read, answer, count } = await setUp(t);
   await answer((request) => issued(request, clock.now() - 600 * minute));
   await read();
-  t.equal(await count(), 1);
+  t.equal(count(), 1);
 
   clock.advance(5 * minute);
   await answer((request) => issued(request, clock.now() + 600 * minute));
   clock.advance(30 * minute);
   await read();
-  t.equal(await count(), 3);
+  t.equal(count(), 3);
 });
 
 t.test('a failure is retried, and a denial is final', async (t) => {
@@ -116,7 +119,7 @@ t.test('a failure is retried, and a denial is final', async (t) => {
   clock.advance(31 * minute);
   t.equal(await read(), credential);
   t.equal(told.at(-1), 'CertificateExpired');
-  t.equal(await count(), 3);
+  t.equal(count(), 3);
 });
 
 t.test('a certificate for another key is not used', async (t) => {
