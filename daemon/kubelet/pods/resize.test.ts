@@ -55,7 +55,7 @@ t.test('a memory limit below the usage is not applied, and a revert ends the res
   const refused = await node.until('p', errorOf);
   t.match(errorOf(refused), {
     type: 'PodResizeInProgress',
-    message: '"p" memory limit (10000000) below current usage',
+    message: /pod memory limit \(10000000\) below .*"p" memory limit \(10000000\) below current usage/,
   });
   t.equal(limitOf(refused), '100M');
   await node.restart();

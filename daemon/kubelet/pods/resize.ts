@@ -100,16 +100,17 @@ async function limitBelowUsage(
 ): Promise<string | undefined> {
   const podCgroup = simulation === undefined ? await findPodCgroup(uidOf(pod), cgroups) : undefined;
   if (podCgroup === undefined) return undefined;
-  for (const change of [...changes, undefined]) {
+  const problems: string[] = [];
+  for (const change of [undefined, ...changes]) {
     const limit = Number((change?.wanted ?? podLinuxResources(pod)).memoryLimitInBytes);
     const cgroup = change === undefined ? podCgroup : await findContainerCgroup(podCgroup, change.id, cgroups);
     if (limit === 0 || cgroup === undefined) continue;
     const { workingSetBytes } = await cgroupUsage(cgroup, cgroups);
     const whose = change === undefined ? 'pod' : `container "${change.name}"`;
     if (workingSetBytes > limit)
-      return `cannot decrease memory limits: attempting to set ${whose} memory limit (${limit}) below current usage (${workingSetBytes})`;
+      problems.push(`attempting to set ${whose} memory limit (${limit}) below current usage (${workingSetBytes})`);
   }
-  return undefined;
+  return problems.length === 0 ? undefined : `cannot decrease memory limits: ${problems.join(', ')}`;
 }
 
 /** Returns why the pod runs on with what it has. The next step tries again. */
