@@ -1,4 +1,4 @@
-// Runs a part of parts.ts, with e2e.test, ginkgo and kubectl of Kubernetes 1.36. A node has its own files and
+// Runs a part of parts.ts, with e2e.test, ginkgo and kubectl of Kubernetes 1.38. A node has its own files and
 // processes, so the suite's host commands stay inside it. It reaches nothing outside but the mirror, or else
 // Kubernetes' registry. <out>/<part> gets the nodes' logs, and e2e.log and junit_01.xml, which the CNCF's certification
 // asks for.
