@@ -23,11 +23,15 @@ function apiOf(group: string, version: string): GroupApi {
 /** As JSON has it: the client makes Dates of times. */
 const plain = (value: unknown) => JSON.parse(JSON.stringify(value)) as KubernetesObject;
 
+/** The client is of Kubernetes 1.36, and lacks these. */
+const newerKinds = ['ClusterTrustBundle', 'DeviceTaintRule', 'PodCertificateRequest', 'StorageVersionMigration'];
+
 t.test('every kind lives through the official client', async (t) => {
   const core = apiOf('', 'v1');
   await core['createNamespacedServiceAccount']!({ namespace: 'default', body: { metadata: { name: 'default' } } });
   for (const { handle } of resourceRows) {
     const { group, version, resource, kind, namespaced } = handle;
+    if (newerKinds.includes(kind)) continue;
     const sent = oneOfEach[`${group}/${resource}`] as KubernetesObject | undefined;
     const named = { apiVersion: group === '' ? version : `${group}/${version}`, kind, ...sent };
     const body = { ...named, metadata: { name: 'x', ...sent?.metadata } };
