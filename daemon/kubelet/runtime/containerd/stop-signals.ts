@@ -19,6 +19,10 @@ export function stopSignalNumber(text: string): number {
   return number >= 1 && number <= otherSignals.SIGRTMAX ? number : constants.signals.SIGTERM;
 }
 
+/** containerd may close a shim's connection before the wait for its ended container is answered. */
+const hasEnded = (error: unknown): boolean =>
+  isRuntimeError(error) && (error.code === 'NotFound' || error.details.includes('ttrpc: closed'));
+
 /** Resolves when the container has ended or the time is over. It kills nothing. */
 export type SignalAndWait = (containerId: string, signal: string, timeoutSeconds: number) => Promise<void>;
 
@@ -36,7 +40,7 @@ export function stopSignalSender(endpoint: string): SignalAndWait {
       const exit = containerd.call(Tasks.wait, { containerId, execId: '' }, 0, waiting.signal);
       if (await endsWithin(Math.min(timeoutSeconds * 1000, maxTimerMs), exit)) await exit;
     } catch (error) {
-      if (!isRuntimeError(error, 'NotFound')) throw error;
+      if (!hasEnded(error)) throw error;
     } finally {
       waiting.abort();
       if (isFirst) signalled.delete(containerId);

@@ -25,6 +25,11 @@ const meant: readonly KnownDifference[] = [
     line: /signal\.(stopSignal is .*, not undefined|state\.terminated\.message is "got USR1\\n", not "got TERM\\n")$/,
   },
   {
+    why: 'the kubelet itself waits for a container to which it has sent its stop signal',
+    title: /^hooks deleted$/,
+    line: /^calls\.stops\.signal#0 is 0, not 300$/,
+  },
+  {
     why: 'a failure has a diagnosis',
     line: /^(status\.conditions\.([\w-]+\.)?balsa\.io\/\w+|events\.Diagnosis \S+) is .*, not undefined$/,
   },
