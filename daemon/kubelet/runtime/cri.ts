@@ -11,6 +11,7 @@ import {
 } from '../../../proto/generated/cri/runtime/v1/api.ts';
 import { isRuntimeError, RuntimeError } from '../../host/runtime-error.ts';
 import { BoundedCache, cacheBytes, jsonBytes } from '../../lib/bounded-cache.ts';
+import { retryStop } from '../pods/retry-stop.ts';
 import { hostHasSeLinux } from '../security-modules/selinux-host.ts';
 import { connectUnary, type Method } from '../unary-client.ts';
 import { despiteTornCniCache } from './containerd/cni-cache.ts';
@@ -199,8 +200,10 @@ function containerCalls(call: Call, signalAndWait: SignalAndWait) {
       // Without a timeout, the runtime sends only SIGKILL.
       const timeoutSeconds = isRelayed ? 0 : graceSeconds;
       const request = { containerId, timeout: BigInt(Math.max(0, Math.ceil(timeoutSeconds))) };
-      const stop = call(Runtime.stopContainer, request, timeoutSeconds * 1000 + defaultTimeoutMs);
-      return ignoreNotFound(onContainer(containerId, stop));
+      const timeoutMs = timeoutSeconds * 1000 + defaultTimeoutMs;
+      const stop = () => ignoreNotFound(onContainer(containerId, call(Runtime.stopContainer, request, timeoutMs)));
+      // A container that has obeyed its signal is exiting just now, which can make the call fail.
+      return isRelayed ? retryStop(stop) : stop();
     },
     removeContainer: (containerId) =>
       ignoreNotFound(onContainer(containerId, call(Runtime.removeContainer, { containerId }))),
